@@ -103,6 +103,7 @@ public final class ConnectedMember {
                         engine.lessor(),
                         (int) config.requests().requestBytesMax(),
                         threads.background(),
+                        threads.reads(),
                         clock);
         members =
                 new ClusterOperations(
@@ -116,7 +117,13 @@ public final class ConnectedMember {
         ClusterActions cluster =
                 new ClusterActions(
                         forClients.apply(members),
-                        new LeaderLeases(local, ownLeases, peers.dialer(), timeoutNanos, clock),
+                        new LeaderLeases(
+                                local,
+                                ownLeases,
+                                peers.dialer(),
+                                threads.reads(),
+                                timeoutNanos,
+                                clock),
                         new Downgrades(local, log),
                         new Upgrades(
                                 local,

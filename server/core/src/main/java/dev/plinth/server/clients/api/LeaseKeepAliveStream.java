@@ -29,6 +29,7 @@ import dev.plinth.server.state.result.ResponseBody;
 import dev.plinth.walio.io.Clock;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -105,6 +106,9 @@ final class LeaseKeepAliveStream implements Call.Handler {
         /** Whether to read the next request as soon as the client takes more responses. */
         private boolean isRequestOwed;
 
+        /** The latest renewal, which may be waiting for a connection to the leader. */
+        private volatile @Nullable CompletionStage<Long> renewal;
+
         private boolean halfClosed;
         private boolean closed;
 
@@ -150,20 +154,21 @@ final class LeaseKeepAliveStream implements Call.Handler {
         }
 
         private void renew(long id, long revision) {
+            CompletionStage<Long> asked = leases.renew(id);
+            renewal = asked;
             var _ =
-                    leases.renew(id)
-                            .whenComplete((ttlSeconds, failure) -> {
-                                if (failure == null) {
-                                    renewals.increment();
-                                    respond(id, ttlSeconds, revision);
-                                } else if (failure instanceof RefusedException reason
-                                        && reason.error() != EtcdError.LEASE_NOT_FOUND) {
-                                    close(ErrorMapping.status(reason));
-                                } else {
-                                    // 0 seconds tell the client that there is no such lease.
-                                    respond(id, 0, revision);
-                                }
-                            });
+                    asked.whenComplete((ttlSeconds, failure) -> {
+                        if (failure == null) {
+                            renewals.increment();
+                            respond(id, ttlSeconds, revision);
+                        } else if (failure instanceof RefusedException reason
+                                && reason.error() != EtcdError.LEASE_NOT_FOUND) {
+                            close(ErrorMapping.status(reason));
+                        } else {
+                            // 0 seconds tell the client that there is no such lease.
+                            respond(id, 0, revision);
+                        }
+                    });
         }
 
         private synchronized void respond(long id, long ttlSeconds, long revision) {
@@ -235,6 +240,10 @@ final class LeaseKeepAliveStream implements Call.Handler {
             super.ended();
             closed = true;
             leave.run();
+            CompletionStage<Long> latest = renewal;
+            if (latest != null) {
+                latest.toCompletableFuture().cancel(false);
+            }
         }
     }
 }

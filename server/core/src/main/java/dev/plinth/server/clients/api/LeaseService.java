@@ -12,11 +12,14 @@ import dev.plinth.api.etcdserverpb.LeaseTimeToLiveResponse;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.lease.LeaseTimeToLive;
 import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.mvcc.lease.Lessor.KeysSize;
 import dev.plinth.server.clients.budget.StoreMemory;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.fair.KeyspaceShare;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.fair.Costs;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.BackendQuota;
@@ -26,11 +29,27 @@ import dev.plinth.server.state.auth.RequestRights;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
 import dev.plinth.walio.io.Clock;
+import io.grpc.Status;
+import java.util.List;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Leases: grant, revoke, time to live, list. {@link LeaseKeepAliveStream} handles renewals. */
 final class LeaseService {
+    /** What a key takes while a response is built: a wrapper, and its places in some lists. */
+    private static final int LISTED_KEY_BYTES = 64;
+
+    private static final int LISTED_LEASE_BYTES = 96;
+
+    /** A follower has the leader's response, the decoded keys, and its own response. */
+    private static final int FORWARDED_COPIES = 3;
+
+    /** What it costs to sort and encode a key or a lease; see {@link Costs}. */
+    private static final int ITEM_COST = 128;
+
     private final LocalMember member;
     private final KeyValueStore store;
     private final Lessor lessor;
@@ -43,6 +62,7 @@ final class LeaseService {
     private final AuthStore auth;
     private final RequestRights rights;
     private final Executor reads;
+    private final KeyspaceShare share;
 
     LeaseService(ServiceContext context, Proposer proposer, SpaceCheck space, Callers callers) {
         this.callers = callers;
@@ -57,6 +77,7 @@ final class LeaseService {
         this.proposer = proposer;
         this.clock = context.measurements().clock();
         this.reads = context.threads().reads();
+        this.share = context.share();
     }
 
     void grant(LeaseGrantRequest request, UnaryCall call) throws RefusedException {
@@ -92,40 +113,108 @@ final class LeaseService {
                 && call.putOff(() -> reads.execute(() -> timeToLive(request, call)))) {
             return;
         }
+        long id = request.getID();
+        LeaseQuestion question = LeaseQuestion.of(call, share, reads);
+        Callers.Action answer =
+                caller -> {
+                    auth.checkUser(caller);
+                    if (request.getKeys()) {
+                        askForKeys(id, caller, question);
+                    } else {
+                        findTime(id, caller, question);
+                    }
+                };
         member.awaitApplied(
-                EarlyCommits.indexForTimeToLive(request.getID(), request.getKeys(), member, lessor),
+                EarlyCommits.indexForTimeToLive(id, request.getKeys(), member, lessor),
                 LeaseRenewal.APPLIED_WAIT_NANOS,
-                new CallBarrier(
-                        call,
-                        () ->
-                                callers.identify(
-                                        call, caller -> respondTimeToLive(request, caller, call))));
+                new CallBarrier(call, () -> callers.identify(call, answer)));
     }
 
-    private void respondTimeToLive(LeaseTimeToLiveRequest request, Caller caller, UnaryCall call)
-            throws RefusedException {
-        auth.checkUser(caller);
-        if (request.getKeys()) {
-            rights.checkLeaseRead(request.getID(), caller);
-        }
+    private void findTime(long id, Caller caller, LeaseQuestion question) throws RefusedException {
         if (member.leaderId() == member.memberId()) {
-            LeaseTimeToLive found =
-                    lessor.timeToLive(request.getID(), request.getKeys(), clock.monotonicNanos());
+            LeaseTimeToLive found = lessor.timeToLive(id, false, clock.monotonicNanos());
             auth.checkUnchanged(caller);
-            respond(request.getID(), found, call);
+            respond(id, found, question.unary);
+        } else {
+            forward(id, false, question, found -> respond(id, found, question.unary));
+        }
+    }
+
+    private void askForKeys(long id, Caller caller, LeaseQuestion question) {
+        KeysSize size = lessor.keysSize(id);
+        question.inTurn(cost(size.count(), size.bytes()), () -> findKeys(id, caller, question));
+    }
+
+    private void findKeys(long id, Caller caller, LeaseQuestion question) throws RefusedException {
+        boolean isLeader = member.leaderId() == member.memberId();
+        long bytes = listedBytes(lessor.keysSize(id), isLeader ? 1 : FORWARDED_COPIES);
+        if (!question.reserve(bytes, () -> askForKeys(id, caller, question))) {
             return;
         }
+        rights.checkLeaseRead(id, caller);
+        if (isLeader) {
+            LeaseTimeToLive found = lessor.timeToLive(id, true, clock.monotonicNanos());
+            auth.checkUnchanged(caller);
+            respondWithKeys(id, found, sizeOf(found), caller, question);
+        } else {
+            forward(id, true, question, found -> keysArrived(id, found, caller, question));
+        }
+    }
+
+    private void keysArrived(
+            long id, @Nullable LeaseTimeToLive found, Caller caller, LeaseQuestion question) {
+        KeysSize size = sizeOf(found);
+        // Now, because the keys must not wait for a turn without being counted.
+        if (question.unary.reserve(listedBytes(size, 2), () -> askForKeys(id, caller, question))) {
+            question.inTurn(
+                    cost(size.count(), size.bytes()),
+                    () -> respondWithKeys(id, found, size, caller, question));
+        }
+    }
+
+    /** The lease may have more keys than were expected. */
+    private void respondWithKeys(
+            long id,
+            @Nullable LeaseTimeToLive found,
+            KeysSize size,
+            Caller caller,
+            LeaseQuestion question) {
+        if (question.unary.reserve(listedBytes(size, 1), () -> askForKeys(id, caller, question))) {
+            respond(id, found, question.unary);
+        }
+    }
+
+    private static KeysSize sizeOf(@Nullable LeaseTimeToLive found) {
+        List<byte[]> keys = found == null ? List.of() : found.keys();
+        return new KeysSize(keys.size(), keys.stream().mapToLong(key -> key.length).sum());
+    }
+
+    private static long listedBytes(KeysSize size, int copies) {
+        return (long) size.count() * LISTED_KEY_BYTES + copies * size.bytes();
+    }
+
+    private static long cost(long items, long bytes) {
+        return Costs.ofRead(bytes, 0) + items * ITEM_COST;
+    }
+
+    private void forward(
+            long id,
+            boolean withKeys,
+            LeaseQuestion question,
+            Consumer<@Nullable LeaseTimeToLive> answered) {
+        CompletionStage<LeaseTimeToLive> request = leaderLeases.timeToLive(id, withKeys);
+        question.awaits(request);
         var _ =
-                leaderLeases
-                        .timeToLive(request.getID(), request.getKeys())
-                        .whenComplete((found, failure) -> {
-                            if (failure instanceof RefusedException reason
-                                    && reason.error() != EtcdError.LEASE_NOT_FOUND) {
-                                call.refuse(reason);
-                            } else {
-                                respond(request.getID(), found, call);
-                            }
-                        });
+                request.whenComplete((found, failure) -> {
+                    if (failure instanceof RefusedException reason
+                            && reason.error() != EtcdError.LEASE_NOT_FOUND) {
+                        question.unary.refuse(reason);
+                    } else if (failure instanceof CancellationException) {
+                        question.unary.fail(Status.CANCELLED);
+                    } else {
+                        answered.accept(found);
+                    }
+                });
     }
 
     /**
@@ -141,24 +230,40 @@ final class LeaseService {
                 response.addKeys(UnsafeByteOperations.unsafeWrap(key));
             }
         }
-        call.respond(store.currentRevision(), ResponseBody.of(response.build()));
+        send(ResponseBody.of(response.build()), call);
+    }
+
+    private void send(ResponseBody body, UnaryCall call) {
+        call.respond(store.currentRevision(), body);
+        call.keepOnly(body.size());
     }
 
     void leases(LeaseLeasesRequest request, UnaryCall call) {
-        if (call.isClientBehind()
-                && call.putOff(() -> reads.execute(() -> leases(request, call)))) {
-            return;
-        }
-        callers.identify(call, caller -> respondLeases(caller, call));
+        LeaseQuestion question = LeaseQuestion.of(call, share, reads);
+        callers.identify(
+                call,
+                caller -> {
+                    auth.checkUser(caller);
+                    askForLeases(caller, question);
+                });
     }
 
-    private void respondLeases(Caller caller, UnaryCall call) throws RefusedException {
-        auth.checkUser(caller);
+    private void askForLeases(Caller caller, LeaseQuestion question) {
+        // The check of the rights may visit all attached keys.
+        long cost = Costs.UNKNOWN + cost(lessor.leaseCount(), 0);
+        question.inTurn(cost, () -> respondLeases(caller, question));
+    }
+
+    private void respondLeases(Caller caller, LeaseQuestion question) throws RefusedException {
+        long bytes = (long) lessor.leaseCount() * LISTED_LEASE_BYTES;
+        if (!question.reserve(bytes, () -> askForLeases(caller, question))) {
+            return;
+        }
         LeaseLeasesResponse.Builder response = LeaseLeasesResponse.newBuilder();
         for (long id : lessor.leases()) {
             rights.checkLeaseRead(id, caller);
             response.addLeases(LeaseStatus.newBuilder().setID(id));
         }
-        call.respond(store.currentRevision(), ResponseBody.of(response.build()));
+        send(ResponseBody.of(response.build()), question.unary);
     }
 }

@@ -12,25 +12,41 @@ import dev.plinth.walio.io.Clock;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Function;
 
 /** This member's own leases, for use while it is the leader. */
 public final class OwnLeases implements LeaseCalls {
     private final LocalMember member;
     private final Lessor lessor;
     private final LeaseRenewal renewal;
+    private final Executor reads;
     private final Clock clock;
 
-    /**
-     * @param requestBytesMax maximum size of a proposal
-     * @param background continues requests that had to wait
-     */
+    /** For a member that has no event loops to protect. It lists keys on the calling thread. */
     public OwnLeases(
             LocalMember member,
             Lessor lessor,
             int requestBytesMax,
             Executor background,
             Clock clock) {
+        this(member, lessor, requestBytesMax, background, Runnable::run, clock);
+    }
+
+    /**
+     * @param requestBytesMax maximum size of a proposal
+     * @param background continues requests that had to wait
+     * @param reads lists the keys of a lease
+     */
+    public OwnLeases(
+            LocalMember member,
+            Lessor lessor,
+            int requestBytesMax,
+            Executor background,
+            Executor reads,
+            Clock clock) {
         this.member = member;
+        this.reads = reads;
         this.lessor = lessor;
         this.clock = clock;
         this.renewal =
@@ -67,31 +83,47 @@ public final class OwnLeases implements LeaseCalls {
 
     @Override
     public CompletionStage<LeaseTimeToLive> timeToLive(long id, boolean withKeys) {
-        CompletableFuture<LeaseTimeToLive> result = new CompletableFuture<>();
+        return timeToLive(id, withKeys, found -> found);
+    }
+
+    @Override
+    public <T> CompletionStage<T> timeToLive(
+            long id, boolean withKeys, Function<LeaseTimeToLive, T> convert) {
+        CompletableFuture<T> result = new CompletableFuture<>();
+        Runnable find =
+                () -> {
+                    try {
+                        result.complete(convert.apply(find(id, withKeys)));
+                    } catch (RefusedException reason) {
+                        result.completeExceptionally(reason);
+                    }
+                };
         member.awaitApplied(
                 EarlyCommits.indexForTimeToLive(id, withKeys, member, lessor),
                 LeaseRenewal.APPLIED_WAIT_NANOS,
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        LeaseTimeToLive found =
-                                lessor.timeToLive(id, withKeys, clock.monotonicNanos());
-                        if (found == null) {
-                            failed(RefusedException.of(EtcdError.LEASE_NOT_FOUND));
-                        } else if (!lessor.isPrimary()) {
-                            // Lease times are only tracked on the leader, so the caller must ask
-                            // the new one.
-                            failed(RefusedException.of(EtcdError.NOT_LEADER));
-                        } else {
-                            result.complete(found);
-                        }
-                    }
-
-                    @Override
-                    public void failed(RefusedException reason) {
-                        result.completeExceptionally(reason);
-                    }
-                });
+                Barrier.of(
+                        withKeys ? () -> onPool(find, result) : find,
+                        result::completeExceptionally));
         return result;
+    }
+
+    private void onPool(Runnable work, CompletableFuture<?> result) {
+        try {
+            reads.execute(work);
+        } catch (RejectedExecutionException _) {
+            result.completeExceptionally(RefusedException.of(EtcdError.STOPPED));
+        }
+    }
+
+    private LeaseTimeToLive find(long id, boolean withKeys) throws RefusedException {
+        LeaseTimeToLive found = lessor.timeToLive(id, withKeys, clock.monotonicNanos());
+        if (found == null) {
+            throw RefusedException.of(EtcdError.LEASE_NOT_FOUND);
+        }
+        if (!lessor.isPrimary()) {
+            // Lease times are only tracked on the leader, so the caller must ask the new one.
+            throw RefusedException.of(EtcdError.NOT_LEADER);
+        }
+        return found;
     }
 }

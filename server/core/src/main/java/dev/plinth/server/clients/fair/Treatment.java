@@ -7,7 +7,8 @@ import io.grpc.MethodDescriptor;
 /** How a unary method other than those for keys is scheduled. */
 enum Treatment {
     LEASE_CHANGE(Lane.WRITES, Costs.CALL, /* isLimited= */ true, /* isVital= */ false),
-    LEASE_LIST(Lane.READS, Costs.UNKNOWN, /* isLimited= */ true, /* isVital= */ false),
+
+    /** A list of keys or leases also takes a turn among the reads, once its size is known. */
     LEASE_QUESTION(Lane.SOCKETS, Costs.CALL, /* isLimited= */ true, /* isVital= */ false),
 
     /** Compactions, and alarms, which health checks list. */
@@ -36,8 +37,8 @@ enum Treatment {
     static Treatment of(MethodDescriptor<?, ?> method) {
         return switch (method.getFullMethodName()) {
             case "etcdserverpb.Lease/LeaseGrant", "etcdserverpb.Lease/LeaseRevoke" -> LEASE_CHANGE;
-            case "etcdserverpb.Lease/LeaseLeases" -> LEASE_LIST;
-            case "etcdserverpb.Lease/LeaseTimeToLive" -> LEASE_QUESTION;
+            case "etcdserverpb.Lease/LeaseLeases", "etcdserverpb.Lease/LeaseTimeToLive" ->
+                    LEASE_QUESTION;
             case "etcdserverpb.KV/Compact", "etcdserverpb.Maintenance/Alarm" -> UPKEEP;
             case "etcdserverpb.Auth/Authenticate",
                     "etcdserverpb.Auth/UserAdd",

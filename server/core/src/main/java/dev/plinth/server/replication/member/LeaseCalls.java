@@ -3,12 +3,13 @@ package dev.plinth.server.replication.member;
 import dev.plinth.mvcc.lease.LeaseTimeToLive;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 
 /**
  * Requests about leases that only the leader can serve, because only it tracks their time. One
  * implementation uses this member's own leases while it is the leader, another one asks the leader
  * over the network. Any thread; nothing blocks. A stage only ever fails with a {@link
- * RefusedException}.
+ * RefusedException}, unless its caller cancels it. That drops a request that still waits.
  */
 public interface LeaseCalls {
     /** Renews a lease. Returns its new lifetime in seconds. Fails with LEASE_NOT_FOUND. */
@@ -20,4 +21,13 @@ public interface LeaseCalls {
      * @param withKeys whether to include the keys
      */
     CompletionStage<LeaseTimeToLive> timeToLive(long id, boolean withKeys);
+
+    /**
+     * The same, converted by the thread that has collected the keys. A stage that is added later
+     * might run on the caller's thread, which a long list would hold up.
+     */
+    default <T> CompletionStage<T> timeToLive(
+            long id, boolean withKeys, Function<LeaseTimeToLive, T> convert) {
+        return timeToLive(id, withKeys).thenApply(convert);
+    }
 }

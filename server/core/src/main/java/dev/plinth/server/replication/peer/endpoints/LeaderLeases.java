@@ -21,8 +21,13 @@ import dev.plinth.walio.io.Clock;
 import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -31,6 +36,10 @@ import org.jspecify.annotations.Nullable;
  * Sends lease requests to the current leader: directly if this member is the leader, otherwise over
  * the network. Failed attempts are repeated after a pause until the request timeout, because the
  * leader may change.
+ *
+ * <p>Each request in flight needs a connection, and a handshake holds up the loop that carries raft
+ * messages. So their number is limited, and the others wait. Each kind of request has its own limit
+ * for each leader, so that neither questions nor a dead leader hold up renewals.
  */
 public final class LeaderLeases implements LeaseCalls {
     /** etcd's error of a member that is not the leader, and so does not know the remaining time. */
@@ -39,6 +48,26 @@ public final class LeaderLeases implements LeaseCalls {
     private static final long ATTEMPT_NANOS_MAX = 2_000_000_000L;
     private static final long PAUSE_NANOS = 50_000_000L;
     private static final int RESPONSE_BYTES_MAX = 100 << 20;
+
+    private enum Kind {
+        /** Enough for 5,000 renewals per second with a round trip of 50 ms. */
+        RENEWAL("/leases", 256),
+        TIME("/leases/internal", 64),
+        /** Few, because the leader's budget does not count these responses. */
+        KEYS("/leases/internal", 4);
+
+        final String path;
+        final int inFlightMax;
+
+        Kind(String path, int inFlightMax) {
+            this.path = path;
+            this.inFlightMax = inFlightMax;
+        }
+    }
+
+    private record Way(long leaderId, Kind kind) {}
+
+    private record Target(long leaderId, PeerUrl url) {}
 
     /** Decodes the body of a response. */
     private interface Reader<T> {
@@ -51,9 +80,20 @@ public final class LeaderLeases implements LeaseCalls {
     private final PeerHttp http;
     private final long timeoutNanos;
     private final Clock clock;
+    private final Executor reads;
+    private final Map<Way, CallWindow> windows = new ConcurrentHashMap<>();
 
+    /**
+     * @param reads decodes lists of keys
+     */
     public LeaderLeases(
-            LocalMember member, LeaseCalls own, PeerDialer dialer, long timeoutNanos, Clock clock) {
+            LocalMember member,
+            LeaseCalls own,
+            PeerDialer dialer,
+            Executor reads,
+            long timeoutNanos,
+            Clock clock) {
+        this.reads = reads;
         this.member = member;
         this.own = own;
         this.dialer = dialer;
@@ -66,7 +106,7 @@ public final class LeaderLeases implements LeaseCalls {
     public CompletionStage<Long> renew(long id) {
         byte[] request = LeaseKeepAliveRequest.newBuilder().setID(id).build().toByteArray();
         return new Call<Long>(
-                        "/leases",
+                        Kind.RENEWAL,
                         request,
                         () -> own.renew(id),
                         body -> LeaseKeepAliveResponse.parseFrom(body).getTTL())
@@ -82,7 +122,7 @@ public final class LeaderLeases implements LeaseCalls {
                         .build()
                         .toByteArray();
         return new Call<LeaseTimeToLive>(
-                        "/leases/internal",
+                        withKeys ? Kind.KEYS : Kind.TIME,
                         request,
                         () -> own.timeToLive(id, withKeys),
                         LeaderLeases::timeToLive)
@@ -99,17 +139,18 @@ public final class LeaderLeases implements LeaseCalls {
     }
 
     /** A single request with all its attempts. */
-    private final class Call<T> {
-        private final String path;
+    private final class Call<T> implements CallWindow.Waiter {
+        private final Kind kind;
         private final byte[] request;
         private final Supplier<CompletionStage<T>> direct;
         private final Reader<T> reader;
         private final long deadlineNanos = clock.monotonicNanos() + timeoutNanos;
         private final CompletableFuture<T> result = new CompletableFuture<>();
         private int attempts;
+        private @Nullable Target target;
 
-        Call(String path, byte[] request, Supplier<CompletionStage<T>> direct, Reader<T> reader) {
-            this.path = path;
+        Call(Kind kind, byte[] request, Supplier<CompletionStage<T>> direct, Reader<T> reader) {
+            this.kind = kind;
             this.request = request;
             this.direct = direct;
             this.reader = reader;
@@ -121,6 +162,9 @@ public final class LeaderLeases implements LeaseCalls {
         }
 
         private void attempt() {
+            if (result.isDone()) {
+                return;
+            }
             long leaderId = member.leaderId();
             if (leaderId == member.memberId()) {
                 var _ = direct.get().whenComplete(this::endedHere);
@@ -131,22 +175,79 @@ public final class LeaderLeases implements LeaseCalls {
                 again();
                 return;
             }
-            PeerUrl url = PeerUrl.of(urls.get(attempts++ % urls.size()));
+            target = new Target(leaderId, PeerUrl.of(urls.get(attempts++ % urls.size())));
+            CallWindow window =
+                    windows.computeIfAbsent(
+                            new Way(leaderId, kind), way -> new CallWindow(way.kind().inFlightMax));
             long left = Math.max(1, deadlineNanos - clock.monotonicNanos());
-            // A paused leader does not respond, and there may already be another one.
-            long limit = Math.min(left, ATTEMPT_NANOS_MAX);
+            if (window.enter(this)) {
+                // A paused leader does not respond, and there may already be another one.
+                send(window, Math.min(left, ATTEMPT_NANOS_MAX));
+                return;
+            }
+            var deadline = dialer.nextLoop().schedule(this::timeOut, left, TimeUnit.NANOSECONDS);
+            var _ =
+                    result.whenComplete((_, _) -> {
+                        deadline.cancel(false);
+                        window.forget(this);
+                    });
+        }
+
+        @Override
+        public void admitted(CallWindow window) {
+            dialer.nextLoop().execute(() -> sendAfterWait(window));
+        }
+
+        private void sendAfterWait(CallWindow window) {
+            if (result.isDone() || member.leaderId() != target().leaderId()) {
+                window.leave();
+                attempt();
+            } else {
+                // A timeout costs the connection. With only the time that is left, all attempts
+                // from a long queue would end so.
+                send(window, ATTEMPT_NANOS_MAX);
+            }
+        }
+
+        private Target target() {
+            return Objects.requireNonNull(target);
+        }
+
+        private void send(CallWindow window, long limitNanos) {
             var _ =
                     http.post(
-                                    url,
-                                    path,
+                                    target().url(),
+                                    kind.path,
                                     Unpooled.wrappedBuffer(request),
                                     headers ->
                                             headers.set(
                                                     HttpHeaderNames.CONTENT_TYPE,
                                                     "application/protobuf"),
-                                    limit,
+                                    limitNanos,
                                     RESPONSE_BYTES_MAX)
-                            .whenComplete((response, _) -> received(response));
+                            .whenComplete((response, _) -> ended(window, response));
+        }
+
+        private void ended(CallWindow window, PeerHttp.@Nullable Response response) {
+            if (kind != Kind.KEYS || response == null) {
+                window.leave();
+                received(response);
+                return;
+            }
+            try {
+                // The place stays taken, so that bodies do not pile up before the pool.
+                reads.execute(() -> {
+                    window.leave();
+                    received(response);
+                });
+            } catch (RejectedExecutionException _) {
+                window.leave();
+                result.completeExceptionally(RefusedException.of(EtcdError.STOPPED));
+            }
+        }
+
+        private void timeOut() {
+            result.completeExceptionally(RefusedException.of(EtcdError.TIMEOUT));
         }
 
         private void endedHere(@Nullable T value, @Nullable Throwable failure) {
@@ -184,7 +285,7 @@ public final class LeaderLeases implements LeaseCalls {
 
         private void again() {
             if (deadlineNanos - clock.monotonicNanos() <= PAUSE_NANOS) {
-                result.completeExceptionally(RefusedException.of(EtcdError.TIMEOUT));
+                timeOut();
                 return;
             }
             var _ = dialer.nextLoop().schedule(this::attempt, PAUSE_NANOS, TimeUnit.NANOSECONDS);

@@ -96,18 +96,18 @@ public final class LeaseEndpoint implements PeerRouter.Endpoint {
                 exchange,
                 () -> {
                     var _ =
-                            own.timeToLive(id, request.getKeys())
-                                    .whenComplete((found, failure) -> {
+                            own.timeToLive(id, request.getKeys(), found -> response(id, found))
+                                    .whenComplete((body, failure) -> {
                                         if (failure != null) {
                                             refuse(exchange, RefusedException.of(failure), 500);
                                             return;
                                         }
-                                        respond(exchange, response(id, found));
+                                        exchange.respond(200, PROTOBUF, body);
                                     });
                 });
     }
 
-    private static LeaseInternalResponse response(long id, LeaseTimeToLive found) {
+    private static byte[] response(long id, LeaseTimeToLive found) {
         LeaseTimeToLiveResponse.Builder response =
                 LeaseTimeToLiveResponse.newBuilder()
                         .setHeader(ResponseHeader.getDefaultInstance())
@@ -115,7 +115,10 @@ public final class LeaseEndpoint implements PeerRouter.Endpoint {
                         .setTTL(found.remainingSeconds())
                         .setGrantedTTL(found.grantedTtlSeconds());
         found.keys().forEach(key -> response.addKeys(UnsafeByteOperations.unsafeWrap(key)));
-        return LeaseInternalResponse.newBuilder().setLeaseTimeToLiveResponse(response).build();
+        return LeaseInternalResponse.newBuilder()
+                .setLeaseTimeToLiveResponse(response)
+                .build()
+                .toByteArray();
     }
 
     /**

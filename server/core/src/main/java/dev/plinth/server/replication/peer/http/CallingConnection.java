@@ -95,7 +95,8 @@ final class CallingConnection extends SimpleChannelInboundHandler<HttpObject> {
             body = new ByteArrayOutputStream();
             // A starting member refuses most requests, and one of 0.3.0 goes on refusing them on
             // the connections from that time.
-            boolean isServed = response.status() == 200 && !awaited.isDone();
+            boolean isServed =
+                    (response.status() == 200 || isUnknownLease(response)) && !awaited.isDone();
             if (mayKeep && isServed && HttpUtil.isKeepAlive(known)) {
                 onIdle.accept(context.channel());
             } else {
@@ -103,6 +104,11 @@ final class CallingConnection extends SimpleChannelInboundHandler<HttpObject> {
             }
             awaited.complete(response);
         }
+    }
+
+    /** Any client can cause this response, and must not cause a handshake with each one. */
+    private static boolean isUnknownLease(PeerHttp.Response response) {
+        return response.status() == 404 && response.text().equals("lease not found");
     }
 
     @Override

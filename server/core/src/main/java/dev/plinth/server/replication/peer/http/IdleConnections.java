@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /** The connections of a {@link PeerHttp} that wait for another request. Thread-safe. */
 public final class IdleConnections {
-    private static final int CONNECTIONS_MAX = 64;
+    /** More than a store's lease calls use at a time, so that each burst finds them again. */
+    private static final int CONNECTIONS_MAX = 512;
 
     /** Members close an idle connection after five seconds, but a lost host closes nothing. */
     private static final long IDLE_SECONDS_MAX = 10;

@@ -72,6 +72,7 @@ final class LeaderLeasesTest {
                                     member,
                                     new NoLeases(),
                                     dialer,
+                                    Runnable::run,
                                     TimeUnit.MILLISECONDS.toNanos(REQUEST_MILLIS),
                                     TestClock.ofNanos(clock::nanoTime))
                             .renew(7);

@@ -1,0 +1,272 @@
+package dev.plinth.server.clients.api;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.LeaseGrpc;
+import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
+import dev.plinth.api.etcdserverpb.LeaseLeasesRequest;
+import dev.plinth.api.etcdserverpb.LeaseTimeToLiveRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.mvcc.WriteView;
+import dev.plinth.mvcc.lease.LeaseTimeToLive;
+import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.clients.budget.Reservation;
+import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.clients.call.TurnTaker;
+import dev.plinth.server.clients.context.ClusterActions;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.fair.Fairness;
+import dev.plinth.server.clients.fair.KeyspaceShare;
+import dev.plinth.server.fair.Lane;
+import dev.plinth.server.fair.LimitSyntax;
+import dev.plinth.server.fair.Party;
+import dev.plinth.server.replication.member.LeaseCalls;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.shared.threads.CallThreads;
+import dev.plinth.server.testing.TestClock;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Calls that list keys or leases, or count keys, get memory first and use the read pool. */
+@SuppressWarnings("NullAway.Init") // set before each test
+final class LongLeaseCallsTest {
+    private static final long LEASE = 7;
+    private static final int KEYS = 100;
+    private static final int KEY_BYTES = 1000;
+
+    private final MemoryBudget memory = new MemoryBudget(64 << 20);
+    private final List<CompletableFuture<LeaseTimeToLive>> forwarded = new ArrayList<>();
+    private final CompletableFuture<Long> renewal = new CompletableFuture<>();
+
+    /** For each response, whether the read pool has sent it. */
+    private final List<Boolean> sentOnPool = new ArrayList<>();
+
+    private boolean isOnPool;
+    private final Executor pool =
+            task -> {
+                boolean before = isOnPool;
+                isOnPool = true;
+                task.run();
+                isOnPool = before;
+            };
+
+    private ServiceSurroundings around;
+    private Lessor lessor;
+    private MethodTable methods;
+    private KeyspaceShare share = KeyspaceShare.NONE;
+
+    private final class Leader implements LeaseCalls {
+        @Override
+        public CompletionStage<Long> renew(long id) {
+            return renewal;
+        }
+
+        @Override
+        public CompletionStage<LeaseTimeToLive> timeToLive(long id, boolean withKeys) {
+            forwarded.add(new CompletableFuture<>());
+            return forwarded.getLast();
+        }
+    }
+
+    @BeforeEach
+    void start(@TempDir Path folder) {
+        around = new ServiceSurroundings(folder, memory, Runnable::run);
+        lessor = around.store.lessor();
+        lessor.grant(LEASE, 100, 0);
+        try (WriteView view = around.store.write()) {
+            for (int i = 0; i < KEYS; i++) {
+                view.put(ByteBuffer.allocate(KEY_BYTES).putInt(i).array(), new byte[0], LEASE);
+            }
+            view.end();
+        }
+        serve();
+    }
+
+    private void serve() {
+        ServiceContext usual = around.context;
+        ClusterActions cluster = usual.cluster();
+        Executor here = Runnable::run;
+        ServiceContext context =
+                new ServiceContext(
+                        usual.state(),
+                        new ClusterActions(
+                                cluster.members(),
+                                new Leader(),
+                                cluster.downgrades(),
+                                cluster.upgrades()),
+                        new CallThreads(pool, here, new Semaphore(1), here, here, around.timer),
+                        usual.limits(),
+                        memory,
+                        usual.measurements(),
+                        usual.passwords(),
+                        usual.random(),
+                        share);
+        methods =
+                new MethodTable(
+                        new Services(context, false).methods(_ -> Meter.NONE),
+                        _ -> Meter.NONE,
+                        Integer.MAX_VALUE);
+    }
+
+    @AfterEach
+    void close() {
+        around.close();
+    }
+
+    private FakeCall call(MethodDescriptor<?, ?> method, MessageLite.Builder request) {
+        FakeCall call = new FakeCall(method);
+        call.receiver = _ -> sentOnPool.add(isOnPool);
+        call.start(methods.find(method).handler(), request.build().toByteArray());
+        return call;
+    }
+
+    private FakeCall timeToLive(boolean withKeys) {
+        return call(
+                LeaseGrpc.getLeaseTimeToLiveMethod(),
+                LeaseTimeToLiveRequest.newBuilder().setID(LEASE).setKeys(withKeys));
+    }
+
+    private Reservation allMemory() {
+        Reservation all = new Reservation(memory, Use.READS);
+        assertThat(all.tryHold(memory.largestBytes())).isTrue();
+        return all;
+    }
+
+    @Test
+    void keysWaitForMemoryAndHoldItUntilTheyAreRead() {
+        Reservation others = allMemory();
+        FakeCall call = timeToLive(true);
+        assertThat(call.sent).isZero();
+        others.close();
+        assertThat(sentOnPool).containsExactly(true);
+        assertThat(memory.chargedBytes(Use.READS)).isGreaterThan(KEYS * KEY_BYTES);
+        call.listener.ended();
+        assertThat(memory.chargedBytes(Use.READS)).isZero();
+    }
+
+    @Test
+    void timeAloneNeedsNeitherMemoryNorThePool() {
+        Reservation others = allMemory();
+        assertThat(timeToLive(false).end()).isEqualTo(Status.OK);
+        assertThat(sentOnPool).containsExactly(false);
+        others.close();
+    }
+
+    @Test
+    void onlyListsTakeATurnAmongTheReads() {
+        List<Lane> lanes = new ArrayList<>();
+        Fairness.Settings settings =
+                new Fairness.Settings(true, LimitSyntax.parse(""), 2, Long.MAX_VALUE, () -> 1);
+        Fairness fairness = new Fairness(settings, around.timer, TestClock.STOPPED, around.metrics);
+        KeyspaceShare real = around.context.sharing(fairness, "shop").share();
+        share =
+                new KeyspaceShare() {
+                    @Override
+                    public @Nullable Party partyOf(Call call) {
+                        return real.partyOf(call);
+                    }
+
+                    @Override
+                    public boolean takeTurn(TurnTaker call, Party party, Lane lane, long cost) {
+                        lanes.add(lane);
+                        return real.takeTurn(call, party, lane, cost);
+                    }
+                };
+        serve();
+        var _ = timeToLive(false);
+        assertThat(lanes).isEmpty();
+        var _ = timeToLive(true);
+        var _ = call(LeaseGrpc.getLeaseLeasesMethod(), LeaseLeasesRequest.newBuilder());
+        assertThat(lanes).containsExactly(Lane.READS, Lane.READS);
+        assertThat(sentOnPool).containsExactly(false, true, true);
+    }
+
+    @Test
+    void listOfLeasesWaitsForMemory() {
+        for (long id = 1000; id < 3000; id++) {
+            lessor.grant(id, 100, 0);
+        }
+        Reservation others = allMemory();
+        FakeCall call = call(LeaseGrpc.getLeaseLeasesMethod(), LeaseLeasesRequest.newBuilder());
+        assertThat(call.sent).isZero();
+        others.close();
+        assertThat(sentOnPool).containsExactly(true);
+    }
+
+    @Test
+    void followerHasTheMemoryBeforeItAsksAndCountsWhatReallyComes() {
+        around.member.leader = 2;
+        Reservation others = allMemory();
+        var _ = timeToLive(true);
+        assertThat(forwarded).isEmpty();
+        others.close();
+        List<byte[]> more = Collections.nCopies(10 * KEYS, new byte[KEY_BYTES]);
+        forwarded.getFirst().complete(new LeaseTimeToLive(100, 100, more));
+        assertThat(sentOnPool).containsExactly(true);
+        assertThat(memory.chargedBytes(Use.READS)).isGreaterThan(10 * KEYS * KEY_BYTES);
+    }
+
+    @Test
+    void forwardedRequestsEndWithTheirCalls() {
+        around.member.leader = 2;
+        timeToLive(true).cancel();
+        timeToLive(false).cancel();
+        call(LeaseGrpc.getLeaseKeepAliveMethod(), LeaseKeepAliveRequest.newBuilder().setID(LEASE))
+                .cancel();
+        assertThat(forwarded).hasSize(2).allMatch(CompletableFuture::isCancelled);
+        assertThat(renewal).isCancelled();
+    }
+
+    @Test
+    void leaderEncodesKeysForAFollowerOnThePool() {
+        lessor.promote(1, 0, 0);
+        OwnLeases own =
+                new OwnLeases(
+                        around.member, lessor, 1 << 20, Runnable::run, pool, TestClock.STOPPED);
+        assertThat(own.timeToLive(LEASE, true, _ -> isOnPool)).isCompletedWithValue(true);
+        assertThat(own.timeToLive(LEASE, false, _ -> isOnPool)).isCompletedWithValue(false);
+    }
+
+    @Test
+    void sizeOfTheKeysFollowsTheirChanges() {
+        lessor.attach(LEASE, new byte[KEY_BYTES]);
+        assertThat(lessor.keysSize(LEASE)).isEqualTo(new Lessor.KeysSize(KEYS, KEYS * KEY_BYTES));
+        lessor.detach(LEASE, new byte[KEY_BYTES]);
+        assertThat(lessor.keysSize(LEASE).bytes()).isEqualTo((KEYS - 1) * KEY_BYTES);
+    }
+
+    @Test
+    void streamsCountOnThePool() {
+        ByteString all = ByteString.copyFrom(new byte[1]);
+        RangeRequest range = RangeRequest.newBuilder().setKey(all).setRangeEnd(all).build();
+        for (RangeRequest.Builder counting :
+                List.of(
+                        range.toBuilder().setCountOnly(true),
+                        range.toBuilder().setLimit(1),
+                        range.toBuilder().setSortTarget(RangeRequest.SortTarget.MOD))) {
+            assertThat(call(KVGrpc.getRangeStreamMethod(), counting).end()).isEqualTo(Status.OK);
+        }
+        assertThat(sentOnPool).containsExactly(true, true, true);
+    }
+}
