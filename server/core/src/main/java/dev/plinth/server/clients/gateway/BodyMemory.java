@@ -4,6 +4,7 @@ import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.http.HttpResponder;
+import dev.plinth.server.clients.json.JsonSplitter;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
 import java.util.Objects;
@@ -14,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The memory for a body with a single request. Like a request over gRPC, it waits for its turn and
- * then for that memory, after its first bytes. Belongs to the connection's event loop.
+ * then for that memory, after its first bytes. Of a stream of requests, only the document that is
+ * still arriving counts, and never waits. Belongs to the connection's event loop.
  */
 final class BodyMemory {
     /** The text is in a buffer that grows by doubling, and later in the decoded request. */
@@ -33,6 +35,7 @@ final class BodyMemory {
     private final int turnBytes;
     private boolean hasBegun;
     private @Nullable ArrivingRequest request;
+    private @Nullable ArrivingRequest unfinished;
     private volatile long receivedBytes;
     private boolean isWaiting;
     private volatile boolean isRefused;
@@ -87,6 +90,23 @@ final class BodyMemory {
         } else if (!hasBegun && receivedBytes > freeBytes) {
             hasBegun = true;
             begin(Objects.requireNonNullElse(connectionBytes, () -> receivedBytes), owner);
+        }
+    }
+
+    /**
+     * Charges the document that has begun to arrive on a stream, in place of the last amount. A
+     * short one costs nothing, so that lease renewals and usual watches are never refused.
+     */
+    void keepsUnfinished(int bytes, Owner owner) {
+        if (unfinished != null) {
+            unfinished.end();
+            unfinished = null;
+        }
+        if (bytes > JsonSplitter.SMALL_BYTES && memory.isBounded()) {
+            ArrivingRequest next = newRequest(owner);
+            unfinished = next;
+            next.postpone(bytes);
+            next.received((long) COPIES * bytes);
         }
     }
 

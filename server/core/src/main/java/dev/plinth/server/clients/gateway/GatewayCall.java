@@ -42,6 +42,12 @@ final class GatewayCall implements Exchange {
     /** Responses with a larger encoded size are not converted on the event loop. */
     private static final int SHORT_BYTES_MAX = 16 << 10;
 
+    /** So many JSON values may be in any document. That leaves room for nested transactions. */
+    private static final long VALUES_BASE = 1 << 16;
+
+    /** A compare and two operations have about 40 values if they spell out every field. */
+    private static final long VALUES_PER_OPERATION = 64;
+
     private final Function<LocalCall.Caller, LocalCall> starter;
     private final JsonResponses json;
     private final HttpResponder responder;
@@ -88,6 +94,7 @@ final class GatewayCall implements Exchange {
             Executor loop,
             Executor background,
             int messageBytesMax,
+            int txnOperationsMax,
             BodyMemory body) {
         this.body = body;
         this.starter = starter;
@@ -101,7 +108,11 @@ final class GatewayCall implements Exchange {
         this.manyRequests = !method.getType().clientSendsOneMessage();
         this.manyResponses = !method.getType().serverSendsOneMessage();
         this.takesTurn = !manyResponses && KVGrpc.SERVICE_NAME.equals(method.getServiceName());
-        this.splitter = new JsonSplitter(documentBytesMax(messageBytesMax), this::document);
+        this.splitter =
+                new JsonSplitter(
+                        documentBytesMax(messageBytesMax),
+                        VALUES_BASE + VALUES_PER_OPERATION * txnOperationsMax,
+                        this::document);
         this.requestPrototype =
                 Objects.requireNonNull(
                         ((PrototypeMarshaller<Message>) method.getRequestMarshaller())
@@ -124,6 +135,11 @@ final class GatewayCall implements Exchange {
         try {
             if (manyRequests) {
                 splitter.feed(bytes);
+                if (over) {
+                    splitter.discard();
+                } else {
+                    body.keepsUnfinished(splitter.pendingBytes(), bodyOwner);
+                }
             } else {
                 body.received(bytes.readableBytes(), responder.connectionBytes(), bodyOwner);
                 splitter.feedFirst(bytes);
@@ -275,8 +291,18 @@ final class GatewayCall implements Exchange {
         }
     }
 
-    private void stop() {
+    /** The connection may keep this object for long, so it must hold nothing of the request. */
+    private void setOver() {
         over = true;
+        splitter.discard();
+        body.keepsUnfinished(0, bodyOwner);
+        if (document != null) {
+            document = "";
+        }
+    }
+
+    private void stop() {
+        setOver();
         body.release();
         room.end();
     }
@@ -346,7 +372,7 @@ final class GatewayCall implements Exchange {
             return;
         }
         if (!isWhole) {
-            over = true;
+            setOver();
             responder.cutOff();
             started().cancel();
         } else if (behind != null) {
@@ -416,13 +442,13 @@ final class GatewayCall implements Exchange {
         if (!status.isOk() && !isSingleSent) {
             fail(status);
         } else if (manyResponses || isSingleSent) {
-            over = true;
+            setOver();
             begin(Status.OK);
             responder.finish();
         } else if (single == null) {
             fail(Status.INTERNAL.withDescription("no response"));
         } else {
-            over = true;
+            setOver();
             responder.header("Grpc-Metadata-Content-Type", "application/grpc");
             responder.respond(HttpStatus.of(Status.Code.OK), JSON, single);
         }

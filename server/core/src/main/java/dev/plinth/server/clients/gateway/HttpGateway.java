@@ -214,6 +214,7 @@ public final class HttpGateway implements DispatchedHttp {
                 loop,
                 background,
                 options.messageBytesMax(),
+                options.txnOperationsMax(),
                 new BodyMemory(
                         options.memory(),
                         loop,

@@ -11,6 +11,7 @@ import java.util.Set;
  * @param hostWhitelist host names accepted in requests without TLS; empty or {@code *} for all
  * @param certificatesNameUsers whether a client's certificate identifies its user
  * @param messageBytesMax maximum message size that a service accepts
+ * @param txnOperationsMax value of {@code --max-txn-ops}
  * @param memory the budget that requests wait for
  */
 public record HttpOptions(
@@ -19,6 +20,7 @@ public record HttpOptions(
         Set<String> hostWhitelist,
         boolean certificatesNameUsers,
         int messageBytesMax,
+        int txnOperationsMax,
         MemoryBudget memory) {
     public HttpOptions {
         corsOrigins = Set.copyOf(corsOrigins);

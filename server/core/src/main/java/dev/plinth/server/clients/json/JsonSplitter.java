@@ -12,9 +12,13 @@ import java.util.function.Consumer;
  *
  * <p>This is a pushdown automaton on bytes: one state, and a stack with an entry for each open
  * bracket, limited in depth. It keeps the current document in memory, so that has a size limit too.
- * Not thread-safe.
+ * The number of its values is limited because the parser needs over 100 bytes for each, even for
+ * one of three bytes. Not thread-safe.
  */
 public final class JsonSplitter {
+    /** A buffer that has grown beyond this is not kept for the next document. */
+    public static final int SMALL_BYTES = 4 << 10;
+
     private static final int DEPTH_MAX = 1000;
 
     /** Stands for bytes that are not UTF-8. A text may also contain it by itself. */
@@ -36,10 +40,12 @@ public final class JsonSplitter {
     }
 
     private final int documentBytesMax;
+    private final long valuesMax;
     private final Consumer<String> documents;
-    private final ByteArrayOutputStream document = new ByteArrayOutputStream();
+    private ByteArrayOutputStream document = new ByteArrayOutputStream();
     private final boolean[] inObject = new boolean[DEPTH_MAX];
     private int depth;
+    private int values;
     private State state = State.VALUE;
     private boolean stringIsKey;
     private int hexLeft;
@@ -48,7 +54,8 @@ public final class JsonSplitter {
     private boolean tooLarge;
     private boolean hasCompleted;
 
-    public JsonSplitter(int documentBytesMax, Consumer<String> documents) {
+    public JsonSplitter(int documentBytesMax, long valuesMax, Consumer<String> documents) {
+        this.valuesMax = valuesMax;
         this.documentBytesMax = documentBytesMax;
         this.documents = documents;
     }
@@ -76,7 +83,24 @@ public final class JsonSplitter {
         }
     }
 
-    /** Whether a document exceeded the size limit. */
+    /** The size of the document that is not complete yet. */
+    public int pendingBytes() {
+        return document.size();
+    }
+
+    /** Forgets that document, and frees its memory. */
+    public void discard() {
+        if (document.size() > SMALL_BYTES) {
+            document = new ByteArrayOutputStream();
+        } else {
+            document.reset();
+        }
+        state = State.VALUE;
+        depth = 0;
+        values = 0;
+    }
+
+    /** Whether a document exceeded the limit of its size or of its values. */
     public boolean isTooLarge() {
         return tooLarge;
     }
@@ -162,6 +186,10 @@ public final class JsonSplitter {
     }
 
     private void beginValue(char c) throws JsonSyntaxException {
+        if (++values > valuesMax) {
+            tooLarge = true;
+            throw new JsonSyntaxException("document with more than " + valuesMax + " values");
+        }
         switch (c) {
             case '{' -> push(true, State.FIRST_KEY);
             case '[' -> push(false, State.FIRST_ELEMENT);
@@ -261,8 +289,7 @@ public final class JsonSplitter {
         boolean isReplaced =
                 text.indexOf(REPLACEMENT) >= 0
                         && !UnsafeByteOperations.unsafeWrap(document.toByteArray()).isValidUtf8();
-        document.reset();
-        state = State.VALUE;
+        discard();
         hasCompleted = true;
         if (isReplaced) {
             throw new JsonSyntaxException("invalid UTF-8");

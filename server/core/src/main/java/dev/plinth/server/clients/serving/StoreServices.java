@@ -89,6 +89,7 @@ public final class StoreServices {
                                 clients.hosts(),
                                 clients.usesCertificates(),
                                 messageBytesMax,
+                                context.limits().txnOperationsMax(),
                                 context.memory()),
                         context.state().auth()::isEnabled,
                         sites,

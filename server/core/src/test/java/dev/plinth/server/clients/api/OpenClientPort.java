@@ -72,6 +72,7 @@ abstract class OpenClientPort {
                                 Set.of("*"),
                                 false,
                                 messageBytesMax,
+                                128,
                                 around.context.memory()),
                         () -> false,
                         List.of(

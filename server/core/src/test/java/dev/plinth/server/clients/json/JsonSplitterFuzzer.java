@@ -38,7 +38,8 @@ public final class JsonSplitterFuzzer {
 
     private static Split split(byte[] body, int pieceBytes) {
         List<String> documents = new ArrayList<>();
-        JsonSplitter splitter = new JsonSplitter(DOCUMENT_BYTES_MAX, documents::add);
+        JsonSplitter splitter =
+                new JsonSplitter(DOCUMENT_BYTES_MAX, DOCUMENT_BYTES_MAX, documents::add);
         try {
             for (int at = 0; at < body.length; at += pieceBytes) {
                 splitter.feed(

@@ -14,7 +14,7 @@ class JsonSplitterTest {
     private static final int DEPTH_MAX = 1000;
 
     private final List<String> documents = new ArrayList<>();
-    private final JsonSplitter splitter = new JsonSplitter(BYTES_MAX, documents::add);
+    private final JsonSplitter splitter = new JsonSplitter(BYTES_MAX, BYTES_MAX, documents::add);
 
     private void feed(String text) throws JsonSyntaxException {
         splitter.feed(Unpooled.wrappedBuffer(text.getBytes(UTF_8)));

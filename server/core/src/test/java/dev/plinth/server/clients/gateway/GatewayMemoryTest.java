@@ -1,0 +1,134 @@
+package dev.plinth.server.clients.gateway;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.clients.http.CollectedResponse;
+import dev.plinth.server.clients.json.JsonResponses;
+import dev.plinth.server.clients.json.JsonShape;
+import dev.plinth.server.clients.local.LocalCall;
+import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.rpc.ServedMethod;
+import io.grpc.Status;
+import io.netty.buffer.Unpooled;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import org.junit.jupiter.api.Test;
+
+final class GatewayMemoryTest {
+    private static final int MESSAGE_BYTES_MAX = 2 << 20;
+    private static final String UNFINISHED = "{\"x\":\"" + "a".repeat(100_000);
+
+    private final MemoryBudget memory = new MemoryBudget(1 << 20);
+
+    private final class Stream {
+        final CollectedResponse response = new CollectedResponse();
+        final GatewayCall call;
+        final Queue<Runnable> loop = new ArrayDeque<>();
+        final List<Call> served = new ArrayList<>();
+
+        Stream(int txnOperationsMax) {
+            call =
+                    new GatewayCall(
+                            this::start,
+                            HttpGateway.ofMessages(WatchGrpc.getWatchMethod()),
+                            new JsonResponses(
+                                    WatchResponse.getDescriptor(), true, new JsonShape.Shapes()),
+                            response,
+                            loop::add,
+                            Runnable::run,
+                            MESSAGE_BYTES_MAX,
+                            txnOperationsMax,
+                            new BodyMemory(memory, loop::add, -1, MESSAGE_BYTES_MAX));
+        }
+
+        @SuppressWarnings("NullAway") // no deadline needs a timer
+        private LocalCall start(LocalCall.Caller caller) {
+            ServedMethod watch =
+                    new ServedMethod(
+                            WatchGrpc.getWatchMethod(),
+                            begun -> {
+                                served.add(begun);
+                                begun.request(10);
+                                return Call.Listener.NONE;
+                            });
+            MethodTable table = new MethodTable(List.of(watch), _ -> Meter.NONE, MESSAGE_BYTES_MAX);
+            Client client = Client.local(FakeCall.ORIGIN, null);
+            return new LocalServices(table, null)
+                    .call(watch.descriptor(), Headers.NONE, client, null, loop::add, caller);
+        }
+
+        Stream send(String text) {
+            call.content(Unpooled.copiedBuffer(text, UTF_8));
+            runLoop();
+            return this;
+        }
+
+        void runLoop() {
+            while (!loop.isEmpty()) {
+                loop.remove().run();
+            }
+        }
+    }
+
+    private long charged() {
+        return memory.chargedBytes(MemoryBudget.Use.REQUESTS);
+    }
+
+    @Test
+    void unfinishedDocumentsAreLimitedButShortOnesPass() {
+        List<Stream> streams = new ArrayList<>();
+        for (int i = 0; i < 10; i++) {
+            streams.add(new Stream(128).send(UNFINISHED));
+        }
+        assertThat(streams.getFirst().response.text()).isEmpty();
+        assertThat(streams.getLast().response.text()).contains("memory budget exceeded");
+        assertThat(new Stream(128).send("{\"x\":").send("1}").served).hasSize(1);
+        streams.forEach(stream -> stream.call.aborted());
+        assertThat(charged()).isZero();
+    }
+
+    @Test
+    void documentIsChargedUntilItOrItsCallEnds() {
+        Stream stream = new Stream(128).send("{}").send(UNFINISHED);
+        stream.served.getFirst().sendMessage(EncodedResponse.of(WatchResponse.getDefaultInstance()));
+        stream.runLoop();
+        assertThat(charged()).isGreaterThan(UNFINISHED.length());
+        stream.send("\"}");
+        assertThat(charged()).isZero();
+
+        stream.send(UNFINISHED).served.getFirst().close(Status.OK);
+        stream.runLoop();
+        assertThat(stream.response.isFinished).isTrue();
+        assertThat(charged()).isZero();
+    }
+
+    private static String withValues(int count) {
+        return "{\"x\":[" + "{},".repeat(count - 3) + "{}]}";
+    }
+
+    @Test
+    void valuesOfEachDocumentAreLimited() {
+        Stream stream = new Stream(128).send(withValues(73_728)).send(withValues(73_728));
+        assertThat(stream.response.text()).isEmpty();
+        assertThat(stream.send(withValues(73_729)).response.text())
+                .contains("\"code\":8", "document with more than 73728 values");
+    }
+
+    @Test
+    void longerTransactionsMayHaveMoreValues() {
+        assertThat(new Stream(Integer.MAX_VALUE).send(withValues(100_000)).served).hasSize(1);
+    }
+}
