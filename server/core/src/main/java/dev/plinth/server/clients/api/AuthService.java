@@ -32,6 +32,9 @@ import org.jspecify.annotations.Nullable;
  * simultaneous logins do not take CPU time from other calls.
  */
 final class AuthService {
+    /** A response up to this size takes less than its call, and never waits for memory. */
+    private static final int SMALL_RESPONSE_BYTES = 4 << 10;
+
     private final LocalMember member;
     private final AuthStore auth;
     private final Passwords passwords;
@@ -59,6 +62,57 @@ final class AuthService {
     void administer(int field, MessageLite request, UnaryCall call) {
         callers.identify(
                 call, caller -> proposer.writeSetting(field, request, caller, call, tenant));
+    }
+
+    /** Like {@link #administer}, for a request that only reads. */
+    void query(int field, MessageLite request, UnaryCall call) {
+        callers.identify(
+                call,
+                caller -> proposer.write(field, request, caller, new Query(field, request, call)));
+    }
+
+    /**
+     * Responds once the call has the memory for that. Only the result tells the size, because
+     * earlier entries may still add to it. If the call must wait, it drops the result, and asks
+     * again when it has the memory.
+     */
+    private final class Query implements Proposer.Outcome {
+        private final int field;
+        private final MessageLite request;
+        private final UnaryCall call;
+
+        Query(int field, MessageLite request, UnaryCall call) {
+            this.field = field;
+            this.request = request;
+            this.call = call;
+        }
+
+        @Override
+        public void applied(ApplyResult result) {
+            int bytes = result instanceof ApplyResult.Done(_, var body) ? body.size() : 0;
+            if (bytes <= SMALL_RESPONSE_BYTES
+                    || call.reserve(bytes, () -> call.call().later(this::repeat))) {
+                Proposer.respond(call, result);
+            }
+        }
+
+        private void repeat() {
+            try {
+                query(field, request, call);
+            } catch (RuntimeException | Error fault) {
+                call.failWith(fault);
+            }
+        }
+
+        @Override
+        public void failed(RefusedException reason) {
+            call.refuse(reason);
+        }
+
+        @Override
+        public boolean isAwaited() {
+            return call.isAwaited();
+        }
     }
 
     void addUser(AuthUserAddRequest request, UnaryCall call) {

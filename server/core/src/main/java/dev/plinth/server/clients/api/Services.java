@@ -235,12 +235,8 @@ public final class Services {
         unary(
                 AuthGrpc.getAuthStatusMethod(),
                 administration(InternalRaftRequest.AUTH_STATUS_FIELD_NUMBER));
-        unary(
-                AuthGrpc.getUserGetMethod(),
-                administration(InternalRaftRequest.AUTH_USER_GET_FIELD_NUMBER));
-        unary(
-                AuthGrpc.getUserListMethod(),
-                administration(InternalRaftRequest.AUTH_USER_LIST_FIELD_NUMBER));
+        unary(AuthGrpc.getUserGetMethod(), query(InternalRaftRequest.AUTH_USER_GET_FIELD_NUMBER));
+        unary(AuthGrpc.getUserListMethod(), query(InternalRaftRequest.AUTH_USER_LIST_FIELD_NUMBER));
         unary(
                 AuthGrpc.getUserDeleteMethod(),
                 administration(InternalRaftRequest.AUTH_USER_DELETE_FIELD_NUMBER));
@@ -250,12 +246,8 @@ public final class Services {
         unary(
                 AuthGrpc.getUserRevokeRoleMethod(),
                 administration(InternalRaftRequest.AUTH_USER_REVOKE_ROLE_FIELD_NUMBER));
-        unary(
-                AuthGrpc.getRoleGetMethod(),
-                administration(InternalRaftRequest.AUTH_ROLE_GET_FIELD_NUMBER));
-        unary(
-                AuthGrpc.getRoleListMethod(),
-                administration(InternalRaftRequest.AUTH_ROLE_LIST_FIELD_NUMBER));
+        unary(AuthGrpc.getRoleGetMethod(), query(InternalRaftRequest.AUTH_ROLE_GET_FIELD_NUMBER));
+        unary(AuthGrpc.getRoleListMethod(), query(InternalRaftRequest.AUTH_ROLE_LIST_FIELD_NUMBER));
         unary(
                 AuthGrpc.getRoleDeleteMethod(),
                 administration(InternalRaftRequest.AUTH_ROLE_DELETE_FIELD_NUMBER));
@@ -270,6 +262,11 @@ public final class Services {
     /** Adds a method whose request goes through the log unchanged. */
     private <T extends Message> UnaryHandler.Method<T> administration(int field) {
         return (request, call) -> auth.administer(field, request, call);
+    }
+
+    /** The same for a method that changes nothing, and whose response may be large. */
+    private <T extends Message> UnaryHandler.Method<T> query(int field) {
+        return (request, call) -> auth.query(field, request, call);
     }
 
     private void add(MethodDescriptor<?, ?> method, Call.Handler handler) {
