@@ -113,6 +113,8 @@ public final class ContenderQueue<E extends Exception> {
                 return range(now, 1).toBuilder().setHeader(now.getHeader()).build();
             }
             ByteString before = range(now, 0).getKvs(0).getKey();
+            // The contender's own value may be large, and the wait long.
+            now = now.toBuilder().clearResponses().build();
             if (!store.awaitDeletion(before, now.getHeader().getRevision())) {
                 return null;
             }

@@ -153,13 +153,17 @@ public final class Services {
                         context.threads().timer());
         List<ServedMethod> all = new ArrayList<>(own);
         all.addAll(serving.methods(context.memory(), log));
+        TenantMemory tenant = context.state().memory().tenant();
         for (ServedMethod method :
                 new ConcurrencyServices(
-                                local, context.threads().background(), context.memory(), log)
+                                local,
+                                context.threads().background(),
+                                context.memory(),
+                                tenant,
+                                log)
                         .methods()) {
             all.add(new ServedMethod(method.descriptor(), guard.before(method.handler())));
         }
-        TenantMemory tenant = context.state().memory().tenant();
         if (tenant != null) {
             all.replaceAll(method ->
                     ChargedCall.around(method, tenant, RequestKeys.vitalOf(method.descriptor())));

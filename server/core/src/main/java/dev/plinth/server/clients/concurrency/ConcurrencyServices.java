@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.SimpleHandler;
 import dev.plinth.server.clients.call.SingleRequest;
 import dev.plinth.server.clients.encoding.EncodedResponse;
@@ -18,15 +19,21 @@ import io.grpc.StatusRuntimeException;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A member's lock and election services.
  *
  * @param own the member's other services
  * @param background runs the calls, which wait for a long time
+ * @param tenant is charged for what the calls keep; null in the main store
  */
 public record ConcurrencyServices(
-        LocalServices own, Executor background, MemoryBudget memory, Log log) {
+        LocalServices own,
+        Executor background,
+        MemoryBudget memory,
+        @Nullable TenantMemory tenant,
+        Log log) {
     /** Computes the response. May block as long as necessary. */
     private interface Unary<Q, R> {
         R run(Q request, Contenders contenders) throws StatusException, InterruptedException;
@@ -70,7 +77,7 @@ public record ConcurrencyServices(
     }
 
     private <Q> void run(Body<Q> body, Q request, SingleRequest receiver) {
-        Contenders contenders = new Contenders(new OwnCalls(own, receiver));
+        Contenders contenders = new Contenders(new OwnCalls(own, receiver, tenant));
         try {
             body.run(request, contenders, receiver);
         } catch (StatusException | StatusRuntimeException e) {

@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.concurrency;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.DeleteRangeResponse;
 import dev.plinth.api.etcdserverpb.KVGrpc;
@@ -8,6 +9,7 @@ import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.server.queue.ContenderQueue;
@@ -25,6 +27,20 @@ final class Contenders extends WatchingStore<StatusException> {
         void run() throws StatusException;
     }
 
+    /**
+     * What a contender knows once it has its place. It keeps this while it waits, so there are no
+     * values of the store in it.
+     *
+     * @param isNew whether the lease had no place before
+     * @param hasOtherValue whether it had one, with another value than the one it asked for
+     */
+    record Entered(
+            ContenderQueue.Place place,
+            ResponseHeader header,
+            boolean isFirst,
+            boolean isNew,
+            boolean hasOtherValue) {}
+
     private final OwnCalls own;
 
     Contenders(OwnCalls own) {
@@ -37,6 +53,11 @@ final class Contenders extends WatchingStore<StatusException> {
 
     boolean isCallerGone() {
         return own.isCallerGone();
+    }
+
+    /** See {@link OwnCalls#keeps}. */
+    void keeps(MessageLite response) throws StatusException {
+        own.keeps(response.getSerializedSize());
     }
 
     /** Withdraws the key of a caller, even if that has disconnected. */
@@ -72,11 +93,16 @@ final class Contenders extends WatchingStore<StatusException> {
      * Adds a contender. This continues even if the caller disconnects in the meantime. Otherwise,
      * we would not know whether the key exists and must be withdrawn.
      */
-    ContenderQueue.Entry enter(ByteString name, long lease, ByteString value)
-            throws StatusException {
+    Entered enter(ByteString name, long lease, ByteString value) throws StatusException {
         own.isDetached = true;
         try {
-            return queue(name).enter(lease, value);
+            ContenderQueue.Entry entry = queue(name).enter(lease, value);
+            TxnResponse txn = entry.response();
+            boolean isNew = txn.getSucceeded();
+            ByteString present =
+                    isNew ? value : txn.getResponses(0).getResponseRange().getKvs(0).getValue();
+            return new Entered(
+                    entry.place(), txn.getHeader(), entry.isFirst(), isNew, !present.equals(value));
         } finally {
             own.isDetached = false;
         }
@@ -95,6 +121,8 @@ final class Contenders extends WatchingStore<StatusException> {
     @Override
     protected KeyWatch watch(ByteString key, ByteString end, long startRevision)
             throws StatusException, InterruptedException {
+        // This may be the key of another contender, which is longer than the caller's request.
+        own.keeps(key.size());
         return new KeyWatch(own, key, end, startRevision);
     }
 

@@ -3,7 +3,6 @@ package dev.plinth.server.clients.concurrency;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.TxnResponse;
-import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.api.v3electionpb.CampaignRequest;
 import dev.plinth.api.v3electionpb.CampaignResponse;
 import dev.plinth.api.v3electionpb.LeaderKey;
@@ -32,16 +31,11 @@ final class ElectionService {
             throws StatusException, InterruptedException {
         long lease = candidates.session(request.getLease());
         ContenderQueue<StatusException> queue = candidates.queue(request.getName());
-        ContenderQueue.Entry entry = candidates.enter(request.getName(), lease, request.getValue());
-        Place place = entry.place();
-        TxnResponse entered = entry.response();
-        if (!entered.getSucceeded()) {
-            // The caller's lease already has a key in this election, perhaps with another value.
-            KeyValue present = entered.getResponses(0).getResponseRange().getKvs(0);
+        Contenders.Entered entered = candidates.enter(request.getName(), lease, request.getValue());
+        Place place = entered.place();
+        if (entered.hasOtherValue()) {
             try {
-                if (!present.getValue().equals(request.getValue())) {
-                    var _ = leading(queue.proclaim(place, lease, request.getValue()));
-                }
+                var _ = leading(queue.proclaim(place, lease, request.getValue()));
             } catch (StatusException | StatusRuntimeException e) {
                 candidates.withdraw(() -> queue.leave(place));
                 throw e;
@@ -54,10 +48,7 @@ final class ElectionService {
                         .setKey(place.key())
                         .setLease(lease)
                         .setRev(place.createRevision());
-        return CampaignResponse.newBuilder()
-                .setHeader(entered.getHeader())
-                .setLeader(leader)
-                .build();
+        return CampaignResponse.newBuilder().setHeader(entered.header()).setLeader(leader).build();
     }
 
     private static void awaitOffice(
@@ -116,6 +107,7 @@ final class ElectionService {
         if (oldest.getKvsCount() == 0) {
             throw Contenders.unknown("election: no leader");
         }
+        candidates.keeps(oldest);
         return response(oldest);
     }
 
@@ -132,6 +124,7 @@ final class ElectionService {
         candidates.observe(
                 request.getName(),
                 leader -> {
+                    candidates.keeps(leader);
                     if (!receiver.awaitRoom()) {
                         throw Status.CANCELLED.asRuntimeException();
                     }

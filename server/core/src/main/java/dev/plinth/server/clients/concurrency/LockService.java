@@ -6,7 +6,6 @@ import dev.plinth.api.v3lockpb.LockRequest;
 import dev.plinth.api.v3lockpb.LockResponse;
 import dev.plinth.api.v3lockpb.UnlockRequest;
 import dev.plinth.api.v3lockpb.UnlockResponse;
-import dev.plinth.server.queue.ContenderQueue;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
@@ -29,16 +28,16 @@ final class LockService {
     static LockResponse lock(LockRequest request, Contenders contenders)
             throws StatusException, InterruptedException {
         long lease = contenders.session(request.getLease());
-        ContenderQueue.Entry entry = contenders.enter(request.getName(), lease, ByteString.EMPTY);
+        Contenders.Entered entry = contenders.enter(request.getName(), lease, ByteString.EMPTY);
         ByteString key = entry.place().key();
         LockResponse.Builder response = LockResponse.newBuilder().setKey(key);
-        if (entry.response().getSucceeded() && contenders.isCallerGone()) {
+        if (entry.isNew() && contenders.isCallerGone()) {
             // This call has created the key, and no one would delete it before the lease ends.
             contenders.withdraw(() -> contenders.delete(key));
             throw Status.CANCELLED.asException();
         }
         if (entry.isFirst()) {
-            return response.setHeader(entry.response().getHeader()).build();
+            return response.setHeader(entry.header()).build();
         }
         RangeResponse turn;
         try {

@@ -3,13 +3,16 @@ package dev.plinth.server.clients.concurrency;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.MessageLite;
+import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.SingleRequest;
 import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.local.LocalCall;
 import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -29,7 +32,14 @@ import org.jspecify.annotations.Nullable;
 final class OwnCalls {
     private static final List<String> FORWARDED = List.of("token", "authorization", "hasleader");
 
+    /** The charge of every contender covers so much. */
+    private static final int KEPT_BYTES_FREE = 1 << 10;
+
+    /** An observer has the first value, the one that is being sent, and the next one. */
+    private static final long KEPT_COPIES = 3;
+
     private final LocalServices services;
+    private final @Nullable TenantMemory tenant;
     private final Call outer;
     private final Headers headers;
     private final Client client;
@@ -38,12 +48,42 @@ final class OwnCalls {
     /** Whether the calls go on when their client has gone. */
     boolean isDetached;
 
-    OwnCalls(LocalServices services, SingleRequest request) {
+    // Guarded by this object's lock.
+    private long chargedBytes;
+    private boolean hasEnded;
+
+    OwnCalls(LocalServices services, SingleRequest request, @Nullable TenantMemory tenant) {
+        this.tenant = tenant;
         this.services = services;
         this.outer = request.call();
         this.headers = outer.headers().only(FORWARDED);
         this.client = Client.local(Client.of(outer).origin(), Client.certificateUser(outer));
-        request.whenEnded(() -> events.add(() -> {}));
+        request.whenEnded(this::ended);
+    }
+
+    private synchronized void ended() {
+        hasEnded = true;
+        if (tenant != null && chargedBytes > 0) {
+            tenant.releaseCall(chargedBytes);
+        }
+        events.add(() -> {});
+    }
+
+    /**
+     * Charges a tenant for a key or value of the store that the call keeps while it waits, also for
+     * its client to read. The largest one counts until the end of the call.
+     */
+    synchronized void keeps(int bytes) throws StatusException {
+        long more = KEPT_COPIES * bytes - chargedBytes;
+        if (tenant == null || hasEnded || bytes <= KEPT_BYTES_FREE || more <= 0) {
+            return;
+        }
+        try {
+            tenant.chargeCall(more, /* isVital= */ false);
+        } catch (RefusedException refused) {
+            throw ErrorMapping.status(refused).asException();
+        }
+        chargedBytes += more;
     }
 
     /** Whether the client has cancelled its call, or its deadline has passed. */

@@ -80,6 +80,7 @@ final class LockServiceTest {
                                         new LocalServices(keys, null),
                                         Runnable::run,
                                         MemoryBudget.unbounded(),
+                                        null,
                                         QuietLog.create())
                                 .methods(),
                         _ -> Meter.NONE,
