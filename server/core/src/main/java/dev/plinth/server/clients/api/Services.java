@@ -210,7 +210,7 @@ public final class Services {
         serverStream(
                 MaintenanceGrpc.getSnapshotMethod(),
                 /* allowedOnLearner= */ true,
-                new SnapshotStream(context.state(), context.measurements(), context.share()));
+                new SnapshotStream(context));
         // These show keys and names. They use the member's own state, so they need no quorum.
         insightCalls.forEach((method, handler) -> alsoOnLearner(method, forRoot(handler)));
     }

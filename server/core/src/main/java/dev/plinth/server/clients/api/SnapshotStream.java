@@ -6,11 +6,14 @@ import dev.plinth.api.etcdserverpb.SnapshotRequest;
 import dev.plinth.api.etcdserverpb.SnapshotResponse;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendSnapshot;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.call.Gate;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.StreamSender;
+import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.shared.config.GoDuration;
@@ -31,6 +34,8 @@ import java.nio.channels.WritableByteChannel;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +53,9 @@ import org.jspecify.annotations.Nullable;
 final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest> {
     private static final int BLOB_BYTES = 32 << 10;
 
+    /** The 1 MiB into which the file is read, a burst that waits for the receiver, and buffers. */
+    private static final int STREAM_BYTES = (1 << 20) + GivingWay.BURST_BYTES + 4 * BLOB_BYTES;
+
     private final LocalMember member;
     private final Supplier<Backend> backend;
     private final AuthStore auth;
@@ -56,8 +64,14 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
     private final Log log;
     private final Gate gate;
 
-    SnapshotStream(MemberState state, Measurements measurements, Gate gate) {
-        this.gate = gate;
+    /** Null in the main store, whose backup must not depend on the memory that clients leave. */
+    private final @Nullable MemoryBudget memory;
+
+    SnapshotStream(ServiceContext context) {
+        MemberState state = context.state();
+        Measurements measurements = context.measurements();
+        this.memory = state.memory().tenant() == null ? null : context.memory();
+        this.gate = context.share();
         this.clock = measurements.clock();
         this.seconds =
                 measurements
@@ -76,6 +90,39 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
     public void run(SnapshotRequest request, Caller caller, StreamSender sender)
             throws RefusedException, InterruptedException {
         auth.checkAdmin(caller);
+        if (memory == null) {
+            stream(sender);
+            return;
+        }
+        Reservation held = new Reservation(memory, MemoryBudget.Use.READS);
+        CompletableFuture<?> end = sender.end();
+        try {
+            if (held.tryHold(STREAM_BYTES) || awaitMemory(held, end)) {
+                stream(sender);
+            }
+        } finally {
+            // This thread and the call both hold memory, and either may be the last.
+            var _ = end.thenRun(held::close);
+        }
+    }
+
+    /** Returns false if the call has ended first. */
+    private static boolean awaitMemory(Reservation held, CompletableFuture<?> end)
+            throws RefusedException, InterruptedException {
+        CompletableFuture<Boolean> granted = new CompletableFuture<>();
+        var _ = end.thenRun(() -> granted.complete(false));
+        held.await(STREAM_BYTES, () -> granted.complete(true), granted::completeExceptionally);
+        try {
+            return granted.get();
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof RefusedException refused) {
+                throw refused;
+            }
+            throw new IllegalStateException(e);
+        }
+    }
+
+    private void stream(StreamSender sender) throws RefusedException, InterruptedException {
         EarlyCommits.caughtUp(member).join();
         String version = Objects.requireNonNullElse(member.storageVersion(), "");
         long startNanos = clock.monotonicNanos();

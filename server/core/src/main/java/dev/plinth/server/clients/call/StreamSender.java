@@ -2,6 +2,7 @@ package dev.plinth.server.clients.call;
 
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.rpc.Call;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Sends a server stream as fast as the receiver accepts it. For a thread that is allowed to block.
@@ -34,6 +35,13 @@ public final class StreamSender {
     public void sendAtOnce(EncodedResponse response) {
         sentBytes += response.size();
         request.call().sendMessage(response);
+    }
+
+    /** Completes at the end of the call, when nothing waits for the receiver. Ask only once. */
+    public CompletableFuture<?> end() {
+        CompletableFuture<Boolean> end = new CompletableFuture<>();
+        request.whenEnded(() -> end.complete(true));
+        return end;
     }
 
     public Call call() {
