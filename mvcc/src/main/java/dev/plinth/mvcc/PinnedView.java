@@ -4,6 +4,7 @@ import dev.plinth.mvcc.quota.LiveKeys;
 import dev.plinth.mvcc.reclaim.Epochs;
 import dev.plinth.pagestore.error.DatabaseException;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A view of one published state. It pins that state's epoch until it is closed, so nothing that it
@@ -64,10 +65,25 @@ final class PinnedView implements ReadView {
     }
 
     @Override
-    public RangeResult piece(RangeQuery query) {
+    public @Nullable RangeResult rangeWithin(RangeQuery query, long copiedBytesMax) {
         requireOpen();
         try {
-            return reader.piece(query, root, revision, compactRevision);
+            return reader.rangeWithin(query, copiedBytesMax, root, revision, compactRevision);
+        } catch (IllegalStateException e) {
+            throw explained(e);
+        }
+    }
+
+    @Override
+    public RangeResult piece(RangeQuery query) {
+        return pieceWithin(query, Long.MAX_VALUE);
+    }
+
+    @Override
+    public RangeResult pieceWithin(RangeQuery query, long copiedBytesMax) {
+        requireOpen();
+        try {
+            return reader.piece(query, copiedBytesMax, root, revision, compactRevision);
         } catch (IllegalStateException e) {
             throw explained(e);
         }

@@ -9,6 +9,7 @@ import dev.plinth.mvcc.index.IndexReader;
 import dev.plinth.mvcc.index.KeyState;
 import dev.plinth.mvcc.quota.LiveKeys;
 import java.lang.foreign.MemorySegment;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs range queries on one state of the store. It follows etcd's behaviour exactly, even where it
@@ -34,12 +35,20 @@ final class RangeReader {
      * @throws MvccException compacted or future revision
      */
     RangeResult range(RangeQuery query, int root, long current, long compacted) {
-        return read(query, root, current, compacted, true);
+        return read(query, Long.MAX_VALUE, root, current, compacted, true);
+    }
+
+    /** See {@link ReadView#rangeWithin}. */
+    @Nullable RangeResult rangeWithin(
+            RangeQuery query, long copiedBytesMax, int root, long current, long compacted) {
+        RangeResult result = read(query, copiedBytesMax, root, current, compacted, true);
+        return result.isCutShort() ? null : result;
     }
 
     /** Reads a part of a longer list. The count is just the number of entries returned. */
-    RangeResult piece(RangeQuery query, int root, long current, long compacted) {
-        return read(query, root, current, compacted, false);
+    RangeResult piece(
+            RangeQuery query, long copiedBytesMax, int root, long current, long compacted) {
+        return read(query, copiedBytesMax, root, current, compacted, false);
     }
 
     LiveKeys liveKeys(int root, long current) {
@@ -53,7 +62,12 @@ final class RangeReader {
     }
 
     private RangeResult read(
-            RangeQuery query, int root, long current, long compacted, boolean isCounted) {
+            RangeQuery query,
+            long copiedBytesMax,
+            int root,
+            long current,
+            long compacted,
+            boolean isCounted) {
         if (query.revision() > current) {
             throw MvccException.Reason.FUTURE_REVISION.exception();
         }
@@ -66,9 +80,11 @@ final class RangeReader {
             result.count(count(query, root, at, current));
             return result;
         }
-        Collector found = new Collector(query, result);
+        Collector found = new Collector(query, copiedBytesMax, result);
         index.scan(root, query.key(), query.end(), at, found);
-        if (found.isComplete) {
+        if (result.isCutShort()) {
+            result.count(result.size());
+        } else if (found.isComplete) {
             result.count(found.seen);
         } else {
             result.count(isCounted ? count(query, root, at, current) : result.size());
@@ -83,7 +99,7 @@ final class RangeReader {
             result.locate(values);
         }
         if (query.keys() != KeysOnly.NO && found.source != Source.INDEX) {
-            result.clearValues();
+            result.clearValues(copiedBytesMax);
         }
         return result;
     }
@@ -118,11 +134,14 @@ final class RangeReader {
         private final int wanted;
         private final boolean stopsEarly;
         private final long heldMax;
+        private final long copiedBytesMax;
+        private long copiedBytes;
         private long seen;
         private boolean isComplete = true;
 
-        Collector(RangeQuery query, RangeResult result) {
+        Collector(RangeQuery query, long copiedBytesMax, RangeResult result) {
             this.query = query;
+            this.copiedBytesMax = copiedBytesMax;
             this.result = result;
             this.source = Source.of(query);
             this.wanted = query.wanted();
@@ -135,6 +154,10 @@ final class RangeReader {
             seen++;
             if (!query.filter().accepts(state.create, state.mod)) {
                 return true;
+            }
+            if (copiedBytes > copiedBytesMax) {
+                result.cutShort();
+                return false;
             }
             add(reader, state);
             if (wanted > 0 && stopsEarly) {
@@ -152,6 +175,7 @@ final class RangeReader {
                             KeyValueEncoder.keyOnly(
                                     reader.currentKey(), state.create, state.mod, state.version);
                     result.add(state, MemorySegment.ofArray(pair), 0, pair.length);
+                    copiedBytes += pair.length;
                 }
                 case PAIR_NOW -> {
                     values.locate(state.mod, state.sub, result.usedPages());
@@ -168,6 +192,10 @@ final class RangeReader {
             } else {
                 result.sort(query.target(), query.order() == SortOrder.DESCEND);
                 result.cut(wanted);
+            }
+            copiedBytes = 0;
+            for (int i = 0; source == Source.INDEX && i < result.size(); i++) {
+                copiedBytes += result.encodedSize(i);
             }
         }
     }

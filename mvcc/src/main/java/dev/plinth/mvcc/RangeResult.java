@@ -39,6 +39,7 @@ public final class RangeResult {
 
     private long count;
     private boolean more;
+    private boolean isCutShort;
 
     RangeResult(long revision) {
         this.revision = revision;
@@ -183,6 +184,16 @@ public final class RangeResult {
         }
     }
 
+    /** Notes that entries are missing, because their copies would take too much memory. */
+    void cutShort() {
+        isCutShort = true;
+        more = true;
+    }
+
+    boolean isCutShort() {
+        return isCutShort;
+    }
+
     void keepLast(int entries) {
         for (int i = 0; i < entries; i++) {
             swap(i, size - entries + i);
@@ -274,9 +285,15 @@ public final class RangeResult {
         numbers[b] = number;
     }
 
-    /** Removes the value from each pair. */
-    void clearValues() {
+    /** Removes the value from each pair. Ends with the copy that exceeds the given size. */
+    void clearValues(long copiedBytesMax) {
+        long copiedBytes = 0;
         for (int i = 0; i < size; i++) {
+            if (copiedBytes > copiedBytesMax) {
+                size = i;
+                cutShort();
+                break;
+            }
             KeyValueView pair = parse(i);
             byte[] key = pair.key();
             long lease = pair.lease();
@@ -289,6 +306,7 @@ public final class RangeResult {
             memories[i] = MemorySegment.ofArray(bytes);
             offsets[i] = 0;
             lengths[i] = bytes.length;
+            copiedBytes += bytes.length;
         }
         parsed = -1;
     }

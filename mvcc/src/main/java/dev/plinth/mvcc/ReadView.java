@@ -2,6 +2,7 @@ package dev.plinth.mvcc;
 
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.quota.LiveKeys;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The store's state at the time of {@link KeyValueStore#read}: a pinned version of the index, write
@@ -34,6 +35,21 @@ public sealed interface ReadView extends AutoCloseable permits PinnedView, Write
      * @throws MvccException like {@link #range}
      */
     RangeResult piece(RangeQuery query);
+
+    /**
+     * Like {@link #range}, but limits the pairs without values, which are copies on the heap.
+     *
+     * @param copiedBytesMax their encoded size, which the last one may exceed
+     * @return null if the query has to hold more of them at a time
+     */
+    @Nullable RangeResult rangeWithin(RangeQuery query, long copiedBytesMax);
+
+    /**
+     * Like {@link #piece}, but ends with the pair without a value that exceeds {@code
+     * copiedBytesMax}. {@link RangeResult#more} tells whether others follow. Only for queries in
+     * key order.
+     */
+    RangeResult pieceWithin(RangeQuery query, long copiedBytesMax);
 
     /** The live keys in this view. Valid while the view is open; one thread at a time. */
     LiveKeys liveKeys();

@@ -102,8 +102,19 @@ public final class WriteView implements ReadView {
     }
 
     @Override
+    public @Nullable RangeResult rangeWithin(RangeQuery query, long copiedBytesMax) {
+        return reader().rangeWithin(
+                        query, copiedBytesMax, index.root(), revision(), compactRevision);
+    }
+
+    @Override
     public RangeResult piece(RangeQuery query) {
-        return reader().piece(query, index.root(), revision(), compactRevision);
+        return pieceWithin(query, Long.MAX_VALUE);
+    }
+
+    @Override
+    public RangeResult pieceWithin(RangeQuery query, long copiedBytesMax) {
+        return reader().piece(query, copiedBytesMax, index.root(), revision(), compactRevision);
     }
 
     @Override
