@@ -67,7 +67,10 @@ final class Admission {
         POOL,
         /** The client has taken most of its earlier responses. */
         UNREAD_RESPONSES,
-        /** A write has the memory for its response. A read gets that once it knows the size. */
+        /**
+         * A write has the memory for its response, and for the values that it keeps. A read gets
+         * that once it knows the size.
+         */
         RESPONSE_MEMORY,
         /** The user is known. */
         USER,
@@ -85,6 +88,9 @@ final class Admission {
     /** Responses whose size is not estimated could at worst take such a part of the budget. */
     private static final int UNESTIMATED_BUDGET_PARTS = 4;
 
+    /** A response may exceed its reservation by so many pairs of the largest size. */
+    private static final int UNRESERVED_PAIRS = 2;
+
     /** Requests that wait for a limit may hold such a part of the budget. */
     private static final int DELAYED_BUDGET_PARTS = 8;
 
@@ -95,6 +101,7 @@ final class Admission {
     private final MemoryBudget memory;
     private final Executor pool;
     private final int txnOperationsMax;
+    private final int pairBytes;
     private final CallGuard guard;
     private final SpaceCheck space;
     private final RequestValidator validator;
@@ -138,7 +145,7 @@ final class Admission {
         this.reads = reads;
         this.share = context.share();
         // Values may be older than a limit that was lowered.
-        int pairBytes =
+        this.pairBytes =
                 Math.max(
                         context.limits().requestBytesMax(),
                         ServiceLimits.DEFAULT.requestBytesMax());
@@ -248,7 +255,7 @@ final class Admission {
             case TURN -> takeTurn(call);
             case POOL -> call.isUsual() || call.isOnPool || isShort(call) || moveToPool(call);
             case UNREAD_RESPONSES -> !call.returnsPairs() || awaitClient(call);
-            case RESPONSE_MEMORY -> call.isRead() || !call.returnsPairs() || reserveResponse(call);
+            case RESPONSE_MEMORY -> call.isRead() || !call.copiesPairs() || reserveResponse(call);
             case USER -> identify(call);
             case OLD_MEMBERS -> call.isRead() || !rangeGate.appliesTo(call) || checkRanges(call);
             case QUOTAS -> call.isRead() || store.quotas().isEmpty() || checkQuotas(call);
@@ -402,6 +409,11 @@ final class Admission {
             call.whenEnded(endUnestimated);
             return true;
         }
+        if (!call.isCaughtUp && mayKeepTooMuch(call)) {
+            call.isCaughtUp = true;
+            member.readBarrier(new CallBarrier(call, () -> repeat(Step.TURN, call)));
+            return false;
+        }
         try (ReadView view = store.read()) {
             long bytes =
                     switch (call.message()) {
@@ -411,6 +423,23 @@ final class Admission {
                     };
             return call.reserve(bytes, () -> repeat(Step.TURN, call));
         }
+    }
+
+    /**
+     * All members must copy the values that an entry keeps, however large they are by then. So a
+     * member that may be behind does not trust its own sizes if the difference could be large.
+     */
+    private boolean mayKeepTooMuch(KvCall call) {
+        if (!(call.message() instanceof TxnRequest txn)) {
+            return false;
+        }
+        long bytesMax = (long) ResponseSizes.keptValues(txn) * pairBytes;
+        return bytesMax > memory.limitBytes() / UNESTIMATED_BUDGET_PARTS;
+    }
+
+    /** Other writes may have outdated the estimate. A few pairs more need no further memory. */
+    boolean mayReturn(KvCall call, long bytes) {
+        return call.tryReserve(bytes - (long) UNRESERVED_PAIRS * pairBytes);
     }
 
     private boolean identify(KvCall call) throws RefusedException {

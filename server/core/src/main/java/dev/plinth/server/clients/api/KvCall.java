@@ -209,6 +209,17 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest {
                 : !(message() instanceof PutRequest put) || put.getPrevKv();
     }
 
+    /** Whether applying this write may copy stored pairs. */
+    boolean copiesPairs() {
+        return returnsPairs()
+                || (!isUsual() && message() instanceof PutRequest put && put.getIgnoreValue());
+    }
+
+    @Override
+    public boolean mayReturn(long bytes) {
+        return admission.mayReturn(this, bytes);
+    }
+
     /** Completes the entry. */
     void finishEntry(long id) {
         isProposed = true;

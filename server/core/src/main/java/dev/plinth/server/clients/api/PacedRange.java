@@ -5,6 +5,7 @@ import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.mvcc.HeldRevision;
+import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.error.MvccException;
@@ -193,8 +194,8 @@ public final class PacedRange implements Pace.Body {
                 if (!found.keys().isEmpty()) {
                     key = UnsafeByteOperations.unsafeWrap(found.keys().get(pairs - left));
                 }
-                RangeResult piece =
-                        view.piece(RangeQueries.of(request, key, Math.min(left, keys), revision));
+                RangeQuery next = RangeQueries.of(request, key, Math.min(left, keys), revision);
+                RangeResult piece = view.pieceWithin(next, bytesMax);
                 if (piece.size() == 0) {
                     throw new IOException("a range has changed at revision " + revision);
                 }

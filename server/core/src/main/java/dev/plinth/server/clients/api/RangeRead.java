@@ -58,8 +58,8 @@ final class RangeRead {
     void run() throws RefusedException {
         try {
             while (!read()) {
-                // The revision was compacted before the response could begin. If the request names
-                // this revision, the next round fails.
+                // The revision was compacted before the response could begin, or long keys were
+                // added. If the request names a compacted revision, the next round fails.
             }
         } catch (MvccException e) {
             long nanos = context.measurements().clock().monotonicNanos() - startNanos;
@@ -78,7 +78,15 @@ final class RangeRead {
             long keys = ResponseSizes.heldKeys(query, view);
             if (keys <= ResponseSizes.AT_ONCE_KEYS
                     || !(RangeQueries.isInKeyOrder(query) || isFiltered())) {
-                return readAtOnce(view, keys);
+                long foundBytes = ResponseSizes.found(query, keys, 0);
+                if (!call.reserve(foundBytes, retry)) {
+                    return true;
+                }
+                RangeResult result = view.rangeWithin(query, ResponseSizes.copiedMax(keys, 0));
+                if (result != null) {
+                    return respond(result, foundBytes);
+                }
+                // The keys are far longer than usual, so they must be measured.
             }
             if (!call.reserve(PacedRange.pieceBytes(0), retry)) {
                 return true;
@@ -109,7 +117,10 @@ final class RangeRead {
                     goesOn = size.addPiece(view);
                 }
             }
-            if (size.pairs() > ResponseSizes.AT_ONCE_KEYS && RangeQueries.isInKeyOrder(query)) {
+            boolean isLong =
+                    size.pairs() > ResponseSizes.AT_ONCE_KEYS
+                            || size.copiedBytes(size.pairs()) > RangeSize.UNCHARGED_COPIED_BYTES;
+            if (isLong && RangeQueries.isInKeyOrder(query)) {
                 long count = size.more() || isFiltered() ? count(fixed, held) : size.pairs();
                 context.state().auth().checkUnchanged(caller);
                 var found =
@@ -122,9 +133,7 @@ final class RangeRead {
                 held.close();
             }
         }
-        try (ReadView view = store.read()) {
-            return readAtOnce(view, Math.min(size.pairs(), query.heldKeysMax()));
-        }
+        return readMeasured(size);
     }
 
     private static long count(RangeQuery fixed, HeldRevision held) {
@@ -133,12 +142,21 @@ final class RangeRead {
         }
     }
 
-    private boolean readAtOnce(ReadView view, long keys) throws RefusedException {
-        long foundBytes = ResponseSizes.found(query, keys);
+    private boolean readMeasured(RangeSize size) throws RefusedException {
+        long keys = Math.min(size.pairs(), query.heldKeysMax());
+        long copiedBytes = size.copiedBytes(keys);
+        long foundBytes = ResponseSizes.found(query, keys, copiedBytes);
         if (!call.reserve(foundBytes, retry)) {
             return true;
         }
-        RangeResult result = view.range(query);
+        try (ReadView view = store.read()) {
+            RangeResult result =
+                    view.rangeWithin(query, ResponseSizes.copiedMax(keys, copiedBytes));
+            return result != null && respond(result, foundBytes);
+        }
+    }
+
+    private boolean respond(RangeResult result, long foundBytes) throws RefusedException {
         context.state().auth().checkUnchanged(caller);
         RangeBody body = RangeBody.of(result);
         if (call.refusesSize(result.revision(), body.bytes())) {

@@ -328,7 +328,8 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
      */
     private RangeResult part(
             RangeRequest request, ByteString key, long keys, long pinned, ReadView view) {
-        RangeResult result = view.piece(RangeQueries.of(request, key, keys, pinned));
+        RangeResult result =
+                view.pieceWithin(RangeQueries.of(request, key, keys, pinned), 2L * targetBytes);
         while (result.size() > 1 && RangeBody.pairs(result).bytes() > 2L * targetBytes) {
             result = view.piece(RangeQueries.of(request, key, result.size() / 2, pinned));
         }

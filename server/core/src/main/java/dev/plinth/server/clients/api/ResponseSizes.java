@@ -14,6 +14,7 @@ import dev.plinth.server.state.apply.RangeQueries;
 import dev.plinth.server.state.apply.RangeSize;
 import java.util.List;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Estimates how much memory a response will need, before creating it. The estimate itself holds no
@@ -28,11 +29,13 @@ final class ResponseSizes {
 
     private static final int SORTED_BYTES = 36;
 
-    /** A pair without its value is a copy, of a key of the usual length. */
-    private static final int KEY_ONLY_BYTES = 112;
+    /** A pair without its value is a copy. These are its objects, without its bytes. */
+    private static final int COPY_BYTES = 48;
 
-    /** The objects of a decoded pair, without its bytes. */
-    private static final int DECODED_BYTES = 112;
+    private static final int USUAL_COPIED_BYTES = 64;
+
+    /** A value that a put keeps is copied into the write buffer, and then into pages or events. */
+    private static final int KEPT_COPIES = 2;
 
     /**
      * What a deletion needs per key, beside the key's bytes. Only a quarter is on the heap. The
@@ -69,42 +72,84 @@ final class ResponseSizes {
         return view.range(RangeQuery.count(query.key(), query.end(), query.revision())).count();
     }
 
-    /** Memory that a range needs to find so many keys, without the pairs themselves. */
-    static long found(RangeQuery query, long keys) {
-        return keys
-                * (FOUND_BYTES
-                        + (query.target() == SortTarget.KEY ? 0 : SORTED_BYTES)
-                        + (query.keys() == RangeQuery.KeysOnly.NO ? 0 : KEY_ONLY_BYTES));
+    /**
+     * Memory that a range needs to find so many keys, without the stored pairs.
+     *
+     * @param copiedBytes see {@link RangeSize#copiedBytes}; 0 to assume keys of the usual length
+     */
+    static long found(RangeQuery query, long keys, long copiedBytes) {
+        long bytes = keys * (FOUND_BYTES + (query.target() == SortTarget.KEY ? 0 : SORTED_BYTES));
+        return query.keys() == RangeQuery.KeysOnly.NO
+                ? bytes
+                : bytes + keys * COPY_BYTES + Math.max(keys * USUAL_COPIED_BYTES, copiedBytes);
     }
 
-    /** Memory for the pairs that a transaction returns, whichever branch it takes. */
+    /** How much a range may copy once it has the memory that {@link #found} asks for. */
+    static long copiedMax(long keys, long copiedBytes) {
+        return Math.max(keys * USUAL_COPIED_BYTES, copiedBytes) + RangeSize.UNCHARGED_COPIED_BYTES;
+    }
+
+    /** Memory for the pairs that a transaction returns or copies, whichever branch it takes. */
     long responseBytes(TxnRequest request, ReadView view) {
+        List<RequestOp> success = request.getSuccessList();
+        List<RequestOp> failure = request.getFailureList();
         return Math.max(
-                responseBytes(request.getSuccessList(), view),
-                responseBytes(request.getFailureList(), view));
+                responseBytes(success, OwnPuts.of(success), view),
+                responseBytes(failure, OwnPuts.of(failure), view));
     }
 
-    private long responseBytes(List<RequestOp> branch, ReadView view) {
+    private long responseBytes(List<RequestOp> branch, @Nullable OwnPuts puts, ReadView view) {
         long bytes = 0;
         for (RequestOp op : branch) {
             bytes +=
                     switch (op.getRequestCase()) {
-                        case REQUEST_RANGE ->
-                                responseBytes(RangeQueries.of(op.getRequestRange()), view);
+                        case REQUEST_RANGE -> responseBytes(op.getRequestRange(), puts, view);
                         case REQUEST_PUT -> responseBytes(op.getRequestPut(), view);
+                        // It can return an own put too, but only once, so no more than was sent.
                         case REQUEST_DELETE_RANGE ->
                                 responseBytes(op.getRequestDeleteRange(), view);
-                        case REQUEST_TXN -> responseBytes(op.getRequestTxn(), view);
+                        case REQUEST_TXN ->
+                                Math.max(
+                                        responseBytes(
+                                                op.getRequestTxn().getSuccessList(), puts, view),
+                                        responseBytes(
+                                                op.getRequestTxn().getFailureList(), puts, view));
                         case REQUEST_NOT_SET -> 0;
                     };
         }
         return bytes;
     }
 
+    private static long responseBytes(RangeRequest range, @Nullable OwnPuts puts, ReadView view) {
+        // A future revision may exist when the transaction is applied.
+        long revision = range.getRevision() > view.revision() ? 0 : range.getRevision();
+        RangeQuery query = RangeQueries.of(range, range.getKey(), range.getLimit(), revision);
+        return responseBytes(query, view) + (puts == null ? 0 : puts.returnedBytes(range));
+    }
+
+    /** Includes a value that the put keeps, because applying it writes that value again. */
     long responseBytes(PutRequest request, ReadView view) {
-        return request.getPrevKv()
-                ? responseBytes(RangeQuery.ofKey(request.getKey().toByteArray()), view)
-                : 0;
+        int copies = (request.getPrevKv() ? 1 : 0) + (request.getIgnoreValue() ? KEPT_COPIES : 0);
+        return copies == 0
+                ? 0
+                : copies * responseBytes(RangeQuery.ofKey(request.getKey().toByteArray()), view);
+    }
+
+    /** The most puts with {@code ignore_value} that a transaction can carry out. */
+    static int keptValues(TxnRequest request) {
+        return Math.max(keptValues(request.getSuccessList()), keptValues(request.getFailureList()));
+    }
+
+    private static int keptValues(List<RequestOp> branch) {
+        int count = 0;
+        for (RequestOp op : branch) {
+            if (op.hasRequestTxn()) {
+                count += keptValues(op.getRequestTxn());
+            } else if (op.getRequestPut().getIgnoreValue()) {
+                count++;
+            }
+        }
+        return count;
     }
 
     long responseBytes(DeleteRangeRequest request, ReadView view) {
@@ -116,24 +161,34 @@ final class ResponseSizes {
         return bytes;
     }
 
-    /** Takes the first keys as typical, in their length and in whether they are watched. */
+    /** Takes one of the first keys as typical in whether it is watched. */
     private long deletion(DeleteRangeRequest request, ReadView view) {
-        RangeQuery query =
-                RangeQueries.of(
-                        RangeRequest.newBuilder()
-                                .setKey(request.getKey())
-                                .setRangeEnd(request.getRangeEnd())
-                                .setKeysOnly(true)
-                                .setLimit(SAMPLED_KEYS)
-                                .build());
-        RangeResult sample = view.range(query);
+        RangeRequest keys =
+                RangeRequest.newBuilder()
+                        .setKey(request.getKey())
+                        .setRangeEnd(request.getRangeEnd())
+                        .setKeysOnly(true)
+                        .build();
+        RangeQuery first = RangeQueries.of(keys, keys.getKey(), SAMPLED_KEYS, 0);
+        RangeResult sample = view.pieceWithin(first, RangeSize.PIECE_COPIED_BYTES);
         if (sample.size() == 0) {
             return 0;
         }
-        long keyBytes = RangeSize.of(query, sample).bytes() / sample.size();
+        RangeSize all =
+                sample.more() ? measure(RangeQueries.of(keys), view) : RangeSize.of(first, sample);
         long eventBytes =
-                isWatched.test(sample.key(sample.size() - 1)) ? EVENT_BYTES + 3 * keyBytes : 0;
-        return sample.count() * (DELETED_BYTES + keyBytes + eventBytes);
+                isWatched.test(sample.key(sample.size() - 1))
+                        ? all.pairs() * EVENT_BYTES + 3 * all.bytes()
+                        : 0;
+        return all.pairs() * DELETED_BYTES + all.bytes() + eventBytes;
+    }
+
+    private static RangeSize measure(RangeQuery query, ReadView view) {
+        RangeSize all = new RangeSize(query);
+        while (all.addPiece(view)) {
+            // Each piece adds to the size.
+        }
+        return all;
     }
 
     /** Memory for a range whose pairs are decoded into a response. */
@@ -143,23 +198,21 @@ final class ResponseSizes {
         }
         try {
             long keysMax = query.heldKeysMax();
-            if (keysMax <= AT_ONCE_KEYS) {
-                RangeResult result = view.range(query);
-                long decoded =
-                        RangeSize.of(query, result).bytes() + (long) result.size() * DECODED_BYTES;
-                return found(query, Math.min(keysMax, result.count())) + decoded;
+            RangeResult result =
+                    keysMax <= AT_ONCE_KEYS ? view.rangeWithin(query, copiedMax(keysMax, 0)) : null;
+            if (result != null) {
+                return found(query, Math.min(keysMax, result.count()), 0)
+                        + RangeSize.of(query, result).decodedBytes();
             }
-            RangeSize all = new RangeSize(query);
-            while (all.addPiece(view)) {
-                // Each piece adds to the size.
-            }
+            RangeSize all = measure(query, view);
             long pairs = query.limit() > 0 ? Math.min(query.limit(), all.pairs()) : all.pairs();
             long bytes = pairs < all.pairs() ? pairs * all.largestPairBytes() : all.bytes();
-            return found(query, Math.min(keysMax, all.pairs()))
+            long keys = Math.min(keysMax, all.pairs());
+            return found(query, keys, all.copiedBytes(keys))
                     + Math.min(bytes, all.bytes())
-                    + pairs * DECODED_BYTES;
+                    + pairs * RangeSize.DECODED_BYTES;
         } catch (MvccException _) {
-            // The revision does not exist. That is an error only if the range is carried out.
+            // The revision is compacted. That is an error only if the range is carried out.
             return 0;
         }
     }

@@ -208,6 +208,11 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         return false;
     }
 
+    /** Like {@link #reserve}, but never waits. If it returns false, the call holds nothing. */
+    public boolean tryReserve(long bytes) {
+        return bytes <= 0 || responseMemory().tryHold(bytes);
+    }
+
     private Reservation responseMemory() {
         Reservation own = responseMemory;
         if (own == null) {

@@ -24,6 +24,14 @@ public interface Proposal {
     /** Size of the entry in {@link #entry()}. */
     int entryLength();
 
+    /**
+     * Whether there is memory for a response of this size. The apply loop asks while it builds a
+     * large one, so this must not wait.
+     */
+    default boolean mayReturn(long bytes) {
+        return true;
+    }
+
     /** The entry was committed and applied on this member. */
     void applied(ApplyResult result);
 

@@ -41,6 +41,11 @@ public final class HeldResponses implements Waiters {
     }
 
     @Override
+    public boolean mayReturn(long requestId, long bytes) {
+        return waiters.mayReturn(requestId, bytes);
+    }
+
+    @Override
     public void complete(long requestId, ApplyResult result) {
         release();
         waiters.complete(requestId, result);

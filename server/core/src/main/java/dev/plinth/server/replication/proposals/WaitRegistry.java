@@ -44,6 +44,17 @@ public final class WaitRegistry implements Waiters {
         }
     }
 
+    @Override
+    public boolean mayReturn(long requestId, long bytes) {
+        Stripe stripe = stripe(requestId);
+        Proposal waiting;
+        synchronized (stripe) {
+            int at = stripe.find(requestId);
+            waiting = at < 0 ? null : stripe.table[at];
+        }
+        return waiting != null && waiting.mayReturn(bytes);
+    }
+
     /** Whether a proposal is waiting and its deadline has not passed. */
     boolean isInTime(long requestId, long nowNanos) {
         Stripe stripe = stripe(requestId);

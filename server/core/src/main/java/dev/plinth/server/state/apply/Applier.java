@@ -81,6 +81,7 @@ public final class Applier {
     private final Waiters waiters;
     private final Runnable raiseNoSpace;
     private final Clock clock;
+    private final ResponseRoom room;
     private final TxnExecutor executor;
     private final AuthStore auth;
     private final AuthApplier authApplier;
@@ -117,8 +118,10 @@ public final class Applier {
         this.waiters = waiters;
         this.raiseNoSpace = raiseNoSpace;
         this.clock = clock;
+        this.room = new ResponseRoom(bytes -> waiters.mayReturn(entry.requestId(), bytes));
         this.executor =
-                new TxnExecutor(lessor, new NamespaceCheck(store.quotas()), recorder.operations());
+                new TxnExecutor(
+                        lessor, new NamespaceCheck(store.quotas()), recorder.operations(), room);
         this.authApplier = state.auth();
         this.auth = authApplier.store();
         this.rights = new RequestRights(auth, lessor);
@@ -188,7 +191,7 @@ public final class Applier {
         } catch (MvccException refused) {
             result = new ApplyResult.Refused(MvccRefusals.refusal(refused));
         }
-        result = unlessUnread(result);
+        result = unlessTooLarge(unlessUnread(result));
         if (isRefused(result, EtcdError.NAMESPACE_QUOTA_EXCEEDED)) {
             // Counts this for the metrics.
             store.quotas().refused();
@@ -215,6 +218,18 @@ public final class Applier {
                                         + done.revision()
                                         + ", but its response needs a damaged page: "
                                         + unread.getMessage()));
+    }
+
+    /** The text is not that of a call that the budget has refused, which a client may repeat. */
+    private ApplyResult unlessTooLarge(ApplyResult result) {
+        return !room.end() || !(result instanceof ApplyResult.Done done)
+                ? result
+                : new ApplyResult.Refused(
+                        RefusedException.of(
+                                EtcdError.MEMORY_BUDGET_EXCEEDED,
+                                "the request was applied at revision "
+                                        + done.revision()
+                                        + ", but there is no memory for its response"));
     }
 
     private static boolean isRefused(ApplyResult result, EtcdError error) {

@@ -23,7 +23,7 @@ final class Comparison {
 
     static boolean holds(Compare compare, ReadView view) {
         RangeQuery query = query(compare);
-        RangeResult pairs = view.piece(query);
+        RangeResult pairs = view.pieceWithin(query, RangeSize.PIECE_COPIED_BYTES);
         if (pairs.size() == 0) {
             return compare.getTarget() != Compare.CompareTarget.VALUE
                     && satisfied(compare, Long.compare(0, operand(compare)));
@@ -32,7 +32,8 @@ final class Comparison {
             if (!pairs.more()) {
                 return true;
             }
-            pairs = view.piece(RangeQueries.piece(query, RangeQueries.keyAfter(pairs), PIECE_KEYS));
+            RangeQuery next = RangeQueries.piece(query, RangeQueries.keyAfter(pairs), PIECE_KEYS);
+            pairs = view.pieceWithin(next, RangeSize.PIECE_COPIED_BYTES);
         }
         return false;
     }

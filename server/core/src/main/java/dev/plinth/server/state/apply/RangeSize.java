@@ -10,6 +10,15 @@ import dev.plinth.mvcc.ReadView;
  * each through another view, so it needs little memory and pins no state for long. One thread.
  */
 public final class RangeSize {
+    /** A piece without values copies its keys, and ends when they exceed this size. */
+    public static final int PIECE_COPIED_BYTES = 256 << 10;
+
+    /** A whole range may copy this much without a charge, since few threads read at a time. */
+    public static final int UNCHARGED_COPIED_BYTES = 2 << 20;
+
+    /** The objects of a decoded pair, without its bytes. */
+    public static final int DECODED_BYTES = 112;
+
     private static final int PIECE_KEYS = 512;
 
     private final RangeQuery query;
@@ -35,7 +44,8 @@ public final class RangeSize {
     public boolean addPiece(ReadView view) {
         boolean isLimited = RangeQueries.isInKeyOrder(query) && query.limit() > 0;
         long left = isLimited ? query.limit() - pairs : Long.MAX_VALUE;
-        RangeResult piece = view.piece(RangeQueries.piece(query, from, Math.min(left, PIECE_KEYS)));
+        RangeQuery next = RangeQueries.piece(query, from, Math.min(left, PIECE_KEYS));
+        RangeResult piece = view.pieceWithin(next, PIECE_COPIED_BYTES);
         add(piece);
         if (!more || piece.size() == left) {
             return false;
@@ -60,6 +70,18 @@ public final class RangeSize {
 
     public long bytes() {
         return bytes;
+    }
+
+    /** Memory for the pairs as messages. */
+    public long decodedBytes() {
+        return bytes + pairs * DECODED_BYTES;
+    }
+
+    /** The most that the whole query copies while it holds so many of these keys. */
+    public long copiedBytes(long keys) {
+        return query.keys() == RangeQuery.KeysOnly.NO
+                ? 0
+                : Math.min(bytes, keys * largestPairBytes);
     }
 
     public int largestPairBytes() {

@@ -38,7 +38,8 @@ import org.jspecify.annotations.Nullable;
  * those that do not need the result.
  *
  * <p>Only the member that responds reads the pairs for the response. So a damaged page among them
- * must not change what a write does; see {@link #takeUnread}.
+ * must not change what a write does; see {@link #takeUnread}. Nor must a lack of memory for them;
+ * see {@link ResponseRoom}.
  *
  * <p>Writes run on the apply thread, reads on any thread.
  */
@@ -50,7 +51,16 @@ public final class TxnExecutor {
     /** Only for the apply thread. */
     private DatabaseException.@Nullable Corrupted unread;
 
+    private final ResponseRoom room;
+
+    /** Creates an executor whose responses to writes may have any size. */
     public TxnExecutor(Lessor lessor, NamespaceCheck namespaces, OperationMetrics metrics) {
+        this(lessor, namespaces, metrics, new ResponseRoom(_ -> true));
+    }
+
+    TxnExecutor(
+            Lessor lessor, NamespaceCheck namespaces, OperationMetrics metrics, ResponseRoom room) {
+        this.room = room;
         this.lessor = lessor;
         this.namespaces = namespaces;
         this.metrics = metrics;
@@ -139,7 +149,8 @@ public final class TxnExecutor {
         boolean succeeded = path.take();
         TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
         for (RequestOp op : TxnPath.branch(request, succeeded)) {
-            RangeResponse range = executeRange(op.getRequestRange(), view);
+            RangeResponse range =
+                    rangeResponse(view.range(RangeQueries.of(op.getRequestRange())), view);
             response.addResponses(ResponseOp.newBuilder().setResponseRange(range));
         }
         metrics.readTxn(request, path);
@@ -284,9 +295,13 @@ public final class TxnExecutor {
         return ResponseHeader.newBuilder().setRevision(revision).build();
     }
 
-    private static RangeResponse executeRange(RangeRequest request, ReadView view) {
-        RangeResponse.Builder response = StoredPairs.response(view.range(RangeQueries.of(request)));
-        return response.setHeader(header(view.revision())).build();
+    private @Nullable RangeResponse executeRange(RangeRequest request, WriteView view) {
+        RangeResult result = room.read(RangeQueries.of(request), view);
+        return result == null ? null : rangeResponse(result, view);
+    }
+
+    private static RangeResponse rangeResponse(RangeResult result, ReadView view) {
+        return StoredPairs.response(result).setHeader(header(view.revision())).build();
     }
 
     /** Returns the previous pair, if there is one and the response needs it. */
@@ -302,7 +317,9 @@ public final class TxnExecutor {
                 value = request.getIgnoreValue() ? previous.value(0) : null;
                 metrics.keptValue(value == null ? 0 : value.length);
                 lease = request.getIgnoreLease() ? previous.lease(0) : lease;
-                replaced = withPrevious ? StoredPairs.message(previous, 0) : null;
+                if (withPrevious && room.add(previous)) {
+                    replaced = StoredPairs.message(previous, 0);
+                }
                 previous.recheck();
             }
         } else if (withPrevious) {
@@ -330,8 +347,9 @@ public final class TxnExecutor {
         }
     }
 
-    private static List<KeyValue> pairs(ReadView view, RangeQuery query) {
-        return StoredPairs.response(view.range(query)).getKvsList();
+    private List<KeyValue> pairs(WriteView view, RangeQuery query) {
+        RangeResult result = room.read(query, view);
+        return result == null ? List.of() : StoredPairs.response(result).getKvsList();
     }
 
     private DeleteRangeResponse.Builder executeDelete(

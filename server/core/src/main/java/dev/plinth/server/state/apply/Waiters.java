@@ -8,6 +8,11 @@ import dev.plinth.server.state.result.ApplyResult;
 public interface Waiters {
     boolean isWaiting(long requestId);
 
+    /** Whether a request still waits, and has the memory for a response of this size. */
+    default boolean mayReturn(long requestId, long bytes) {
+        return true;
+    }
+
     /** Passes the result to the waiting request, if there is one, and removes it. */
     void complete(long requestId, ApplyResult result);
 
