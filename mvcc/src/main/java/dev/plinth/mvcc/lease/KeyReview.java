@@ -56,6 +56,11 @@ final class KeyReview {
         return who.equals(passed) ? attachedSince.stream().filter(all::contains) : all.stream();
     }
 
+    /** Whether {@code who} has passed, and no key has been attached since. */
+    boolean covers(Object who) {
+        return attachedSince.isEmpty() && who.equals(passed);
+    }
+
     /** Remembers that {@code who} passed, unless keys were attached during the check. */
     void pass(Object who, long attachmentsBefore) {
         if (attachments == attachmentsBefore) {

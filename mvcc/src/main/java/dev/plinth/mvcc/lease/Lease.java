@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A lease. Only the leader's lessor, the <em>primary</em> one, lets leases expire. Guarded by the
- * lessor's lock.
+ * lessor's lock, except that anyone may read the volatile fields.
  */
 final class Lease {
     static final long NEVER = Long.MAX_VALUE;
@@ -25,12 +25,15 @@ final class Lease {
     long checkpointAskedNanos = NEVER;
 
     /** When the lease expires; {@link #NEVER} on members that are not primary. */
-    long expiryNanos = NEVER;
+    volatile long expiryNanos = NEVER;
 
     final Set<ByteKey> keys = new HashSet<>();
 
-    /** The sum of the lengths of {@link #keys}. */
-    long keyBytes;
+    /** The number of {@link #keys}. */
+    volatile int keyCount;
+
+    /** The sum of their lengths. */
+    volatile long keyBytes;
 
     /** Null until someone's rights for the keys are checked. */
     @Nullable KeyReview review;
@@ -42,6 +45,13 @@ final class Lease {
         this.id = id;
         this.ttlSeconds = ttlSeconds;
         this.remainingTtlSeconds = remainingTtlSeconds;
+    }
+
+    /** Call this after a change of {@link #keys}. */
+    void keysChanged(int addedBytes) {
+        long sum = keyBytes + addedBytes;
+        keyBytes = sum;
+        keyCount = keys.size();
     }
 
     /** The lifetime that starts again after a renewal or on a new primary. */
@@ -65,6 +75,12 @@ final class Lease {
 
     long remainingNanos(long nowNanos) {
         return expiryNanos == NEVER ? NEVER : expiryNanos - nowNanos;
+    }
+
+    /** Needs no lock. */
+    long remainingSeconds(long nowNanos) {
+        long expiry = expiryNanos;
+        return expiry == NEVER ? ttlSeconds : (expiry - nowNanos) / NANOS_PER_SECOND;
     }
 
     /** Adds two times without overflow. */

@@ -15,6 +15,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -35,8 +37,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A key is in the set of a lease exactly if {@code leaseOfKey} names that lease.
  *
- * <p>There is one lock, held for the duration of a map operation or a copy. Lists are sorted
- * without it, because renewals wait for it. Callbacks for waiting renewals run without it too.
+ * <p>There is one lock. A copy of a lease's keys, or a change of the role, may hold it for long. So
+ * an event loop only uses {@link #tryRenew}, {@link #needsNoCheck} and the methods that take no
+ * lock. Lists are sorted without it, and callbacks for waiting renewals run without it too.
  */
 public final class Lessor {
     private static final long NANOS_PER_SECOND = 1_000_000_000L;
@@ -55,9 +58,11 @@ public final class Lessor {
     /** The objects of an attached key besides its bytes: its name, and entries in two maps. */
     public static final long KEY_BYTES = 128;
 
+    /** Far longer than a renewal or the attachment of a key holds the lock. */
+    private static final long SHORT_WAIT_NANOS = 200_000;
+
     private final LessorOptions options;
     private final ReentrantLock lock = new ReentrantLock();
-    private final Map<Long, Lease> leases = new HashMap<>();
     private final Map<ByteKey, Lease> leaseOfKey = new HashMap<>();
     private final LeaseHeap expiries = new LeaseHeap();
     private final LeaseHeap checkpoints = new LeaseHeap();
@@ -65,11 +70,17 @@ public final class Lessor {
     /** Written with the lock held. */
     private volatile long heapBytes;
 
+    /** Changed with the lock held. */
+    private volatile Map<Long, Lease> leases = new ConcurrentHashMap<>();
+
+    /** Whether the last short wait for the lock was in vain. Only a hint. */
+    private volatile boolean isHeldLong;
+
     private Backend backend;
     private volatile BooleanSupplier persistsCheckpoints;
 
     /** The term in which leases expire on this member; {@link #NOT_PRIMARY} if there is none. */
-    private long primaryTerm = NOT_PRIMARY;
+    private volatile long primaryTerm = NOT_PRIMARY;
 
     /** Until then, the previous leader may renew leases without knowing that it was deposed. */
     private long otherRenewsUntilNanos;
@@ -99,7 +110,8 @@ public final class Lessor {
         lock.lock();
         try {
             told = stopBeingPrimary();
-            leases.clear();
+            // Readers without the lock must not miss a lease that is in both databases.
+            Map<Long, Lease> recovered = new ConcurrentHashMap<>();
             leaseOfKey.clear();
             backend = newBackend;
             newBackend.forEach(
@@ -107,10 +119,11 @@ public final class Lessor {
                     (key, value) -> {
                         LeaseRecord stored = LeaseRecord.decode(value);
                         long ttl = Math.max(stored.ttlSeconds(), options.minTtlSeconds());
-                        leases.put(
+                        recovered.put(
                                 stored.id(),
                                 new Lease(stored.id(), ttl, stored.remainingTtlSeconds()));
                     });
+            leases = recovered;
             heapBytes = leases.size() * LEASE_BYTES;
         } finally {
             lock.unlock();
@@ -297,10 +310,12 @@ public final class Lessor {
             }
             if (before == null) {
                 count(KEY_BYTES + key.length);
-                lease.keyBytes += key.length;
             }
-            if (lease.keys.add(name) && lease.review != null) {
-                lease.review.attached(name, lease.keys.size());
+            if (lease.keys.add(name)) {
+                lease.keysChanged(key.length);
+                if (lease.review != null) {
+                    lease.review.attached(name, lease.keys.size());
+                }
             }
         } finally {
             lock.unlock();
@@ -323,7 +338,7 @@ public final class Lessor {
             if (lease != null && lease.keys.remove(name)) {
                 leaseOfKey.remove(name);
                 count(-KEY_BYTES - key.length);
-                lease.keyBytes -= key.length;
+                lease.keysChanged(-key.length);
             }
         } finally {
             lock.unlock();
@@ -380,37 +395,74 @@ public final class Lessor {
     public Renewal renew(long id, long nowNanos, Runnable settled) {
         lock.lock();
         try {
-            if (primaryTerm == NOT_PRIMARY) {
-                throw Reason.NOT_PRIMARY_LESSOR.exception();
-            }
-            Lease lease = require(id);
-            if (lease.isExpired(nowNanos)) {
-                lease.waiters.add(settled);
-                return new Renewal.Expired();
-            }
-            if (lease.isCheckpointed() && options.checkpointIntervalNanos() > 0) {
-                return new Renewal.NeedsCheckpoint(new LeaseCheckpoint(id, 0));
-            }
-            lease.refresh(Math.max(nowNanos, otherRenewsUntilNanos), 0);
-            expiries.set(id, lease.expiryNanos);
-            return new Renewal.Renewed(lease.ttlSeconds);
+            return renewLocked(id, nowNanos, settled);
         } finally {
             lock.unlock();
         }
     }
 
-    /** Whether the lease exists on this member. */
-    public boolean exists(long id) {
-        lock.lock();
+    /** Like {@link #renew}, but does nothing and returns null if that would have to wait long. */
+    public @Nullable Renewal tryRenew(long id, long nowNanos, Runnable settled) {
+        if (!locksSoon()) {
+            return null;
+        }
         try {
-            return leases.containsKey(id);
+            return renewLocked(id, nowNanos, settled);
         } finally {
             lock.unlock();
         }
     }
 
-    /** Lifetime and keys; null if the lease does not exist. */
+    private Renewal renewLocked(long id, long nowNanos, Runnable settled) {
+        if (primaryTerm == NOT_PRIMARY) {
+            throw Reason.NOT_PRIMARY_LESSOR.exception();
+        }
+        Lease lease = require(id);
+        if (lease.isExpired(nowNanos)) {
+            lease.waiters.add(settled);
+            return new Renewal.Expired();
+        }
+        if (lease.isCheckpointed() && options.checkpointIntervalNanos() > 0) {
+            return new Renewal.NeedsCheckpoint(new LeaseCheckpoint(id, 0));
+        }
+        lease.refresh(Math.max(nowNanos, otherRenewsUntilNanos), 0);
+        expiries.set(id, lease.expiryNanos);
+        return new Renewal.Renewed(lease.ttlSeconds);
+    }
+
+    /** Only the first caller waits for a long holder, or the short waits would add up. */
+    private boolean locksSoon() {
+        boolean wasHeldLong = isHeldLong;
+        boolean isLocked;
+        try {
+            isLocked =
+                    lock.tryLock()
+                            || (!wasHeldLong
+                                    && lock.tryLock(SHORT_WAIT_NANOS, TimeUnit.NANOSECONDS));
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+        if (wasHeldLong == isLocked) {
+            isHeldLong = !isLocked;
+        }
+        return isLocked;
+    }
+
+    /** Whether the lease exists on this member. Takes no lock. */
+    public boolean exists(long id) {
+        return leases.containsKey(id);
+    }
+
+    /** Lifetime and keys; null if the lease does not exist. Takes the lock only for the keys. */
     public @Nullable LeaseTimeToLive timeToLive(long id, boolean withKeys, long nowNanos) {
+        if (!withKeys) {
+            Lease lease = leases.get(id);
+            return lease == null
+                    ? null
+                    : new LeaseTimeToLive(
+                            lease.ttlSeconds, lease.remainingSeconds(nowNanos), List.of());
+        }
         long granted;
         long remaining;
         ByteKey[] keys;
@@ -421,15 +473,12 @@ public final class Lessor {
                 return null;
             }
             granted = lease.ttlSeconds;
-            remaining =
-                    lease.expiryNanos == Lease.NEVER
-                            ? granted
-                            : lease.remainingNanos(nowNanos) / NANOS_PER_SECOND;
-            keys = withKeys ? copyKeys(lease) : null;
+            remaining = lease.remainingSeconds(nowNanos);
+            keys = copyKeys(lease);
         } finally {
             lock.unlock();
         }
-        return new LeaseTimeToLive(granted, remaining, keys == null ? List.of() : sorted(keys));
+        return new LeaseTimeToLive(granted, remaining, sorted(keys));
     }
 
     /** All leases, those that expire soonest first. */
@@ -446,14 +495,9 @@ public final class Lessor {
         return all.stream().map(Due::id).toList();
     }
 
-    /** The number of leases. */
+    /** The number of leases. Takes no lock. */
     public int leaseCount() {
-        lock.lock();
-        try {
-            return leases.size();
-        } finally {
-            lock.unlock();
-        }
+        return leases.size();
     }
 
     /**
@@ -464,17 +508,10 @@ public final class Lessor {
      */
     public record KeysSize(int count, long bytes) {}
 
-    /** Takes constant time. A lease that does not exist has no keys. */
+    /** Takes no lock, so the figures may be a key apart. An unknown lease has no keys. */
     public KeysSize keysSize(long id) {
-        lock.lock();
-        try {
-            Lease lease = leases.get(id);
-            return lease == null
-                    ? new KeysSize(0, 0)
-                    : new KeysSize(lease.keys.size(), lease.keyBytes);
-        } finally {
-            lock.unlock();
-        }
+        Lease lease = leases.get(id);
+        return lease == null ? new KeysSize(0, 0) : new KeysSize(lease.keyCount, lease.keyBytes);
     }
 
     /** Keys of a lease in ascending order; empty if the lease does not exist. */
@@ -513,6 +550,22 @@ public final class Lessor {
             }
             return new KeysToCheck(
                     review.open(who, lease.keys).map(ByteKey::bytes).toList(), review);
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** True only if {@link #keysToCheck} would find none. Says no rather than wait long. */
+    public boolean needsNoCheck(long id, Object who) {
+        Lease lease = leases.get(id);
+        if (lease == null || lease.keyCount == 0) {
+            return true;
+        }
+        if (!locksSoon()) {
+            return false;
+        }
+        try {
+            return lease.review != null && lease.review.covers(who);
         } finally {
             lock.unlock();
         }
@@ -661,13 +714,9 @@ public final class Lessor {
         return told;
     }
 
+    /** Takes no lock. */
     public boolean isPrimary() {
-        lock.lock();
-        try {
-            return primaryTerm != NOT_PRIMARY;
-        } finally {
-            lock.unlock();
-        }
+        return primaryTerm != NOT_PRIMARY;
     }
 
     // --- expiry ---

@@ -4,6 +4,7 @@ import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.activity.EndedCall;
 import dev.plinth.server.clients.budget.MemoryBudget;
@@ -22,7 +23,9 @@ import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.observe.Counter;
+import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.auth.RequestRights;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
@@ -30,6 +33,8 @@ import dev.plinth.walio.io.Clock;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,6 +43,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The response contains the revision before the renewal. We read the next request once the
  * previous one is answered and the client has received its responses, so flow control slows down a
  * client that sends too many.
+ *
+ * <p>If the user's rights for keys of the lease have to be checked, the read pool does that.
  */
 final class LeaseKeepAliveStream implements Call.Handler {
     private static final RequestDecoder<LeaseKeepAliveRequest> REQUESTS =
@@ -46,6 +53,9 @@ final class LeaseKeepAliveStream implements Call.Handler {
     private final LocalMember member;
     private final KeyValueStore store;
     private final LeaseCalls leases;
+    private final Lessor lessor;
+    private final Executor reads;
+    private final Log log;
 
     private final LeaderWatch leaderWatch;
     private final Callers callers;
@@ -72,6 +82,9 @@ final class LeaseKeepAliveStream implements Call.Handler {
         this.member = context.state().member();
         this.store = context.state().store();
         this.leases = context.cluster().leases();
+        this.lessor = context.state().lessor();
+        this.reads = context.threads().reads();
+        this.log = context.measurements().log();
 
         this.leaderWatch = leaderWatch;
         this.observers = context.measurements().observers();
@@ -87,6 +100,14 @@ final class LeaseKeepAliveStream implements Call.Handler {
         call.sendHeaders();
         call.request(1);
         return receiver;
+    }
+
+    /** Whether {@link RequestRights#checkLease} would pass without looking at a key. */
+    private boolean needsNoCheck(long id, Caller caller) {
+        return !auth.isEnabled()
+                || auth.isRoot(caller)
+                || lessor.needsNoCheck(
+                        id, caller.authRevision() == auth.revision() ? caller : Caller.NOBODY);
     }
 
     private final class Stream extends Receiver {
@@ -147,10 +168,34 @@ final class LeaseKeepAliveStream implements Call.Handler {
                     caller -> {
                         user = caller.user();
                         auth.checkUser(caller);
-                        rights.checkLease(id, caller);
-                        renew(id, revision);
+                        if (needsNoCheck(id, caller)) {
+                            renew(id, revision);
+                        } else {
+                            checkOnPool(id, revision, caller);
+                        }
                     },
                     reason -> close(ErrorMapping.status(reason)));
+        }
+
+        private void checkOnPool(long id, long revision, Caller caller) {
+            try {
+                reads.execute(() -> checkAndRenew(id, revision, caller));
+            } catch (RejectedExecutionException _) {
+                close(EtcdError.STOPPED.status());
+            }
+        }
+
+        private void checkAndRenew(long id, long revision, Caller caller) {
+            try {
+                if (!call.isCancelled()) {
+                    rights.checkLease(id, caller);
+                    renew(id, revision);
+                }
+            } catch (RefusedException reason) {
+                close(ErrorMapping.status(reason));
+            } catch (RuntimeException | Error fault) {
+                close(CallGuard.status(call, fault, log));
+            }
         }
 
         private void renew(long id, long revision) {

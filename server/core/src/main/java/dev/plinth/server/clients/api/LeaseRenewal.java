@@ -15,6 +15,7 @@ import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Clock;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 
 /**
  * Renews leases on the leader.
@@ -22,8 +23,8 @@ import java.util.concurrent.Executor;
  * <p>First it confirms the leadership, because a leader that was deposed without noticing must not
  * promise anything. Another member may have acknowledged a grant or a revocation that is not
  * applied here yet. So it waits once if the lease is unknown, or if the log revokes it. If a lease
- * has expired and is being revoked, it waits for the result and tries again. Any thread; nothing
- * blocks.
+ * has expired and is being revoked, it waits for the result and tries again. Any thread; only a
+ * background thread waits long for the lessor.
  */
 final class LeaseRenewal {
     /** How long to wait until committed entries are applied. */
@@ -81,15 +82,29 @@ final class LeaseRenewal {
     }
 
     private void attempt(long id, Result result) {
+        attempt(id, result, /* mayBlock= */ false);
+    }
+
+    private void attemptInBackground(long id, Result result) {
+        try {
+            background.execute(() -> attempt(id, result, /* mayBlock= */ true));
+        } catch (RejectedExecutionException _) {
+            result.failed(RefusedException.of(EtcdError.STOPPED));
+        }
+    }
+
+    private void attempt(long id, Result result, boolean mayBlock) {
         Renewal renewal;
         try {
-            Runnable again = () -> background.execute(() -> attempt(id, result));
-            renewal = lessor.renew(id, clock.monotonicNanos(), again);
+            Runnable again = () -> attemptInBackground(id, result);
+            long now = clock.monotonicNanos();
+            renewal = mayBlock ? lessor.renew(id, now, again) : lessor.tryRenew(id, now, again);
         } catch (MvccException refused) {
             refused(refused, result);
             return;
         }
         switch (renewal) {
+            case null -> attemptInBackground(id, result);
             case Renewal.Renewed(long ttlSeconds) -> result.renewed(ttlSeconds);
             case Renewal.Expired() -> {
                 // The lessor runs "again" once the lease is revoked.
