@@ -61,6 +61,11 @@ public final class ChargedCall implements Call.Listener {
                                 .start(method.handler(), isRenewal, vital));
     }
 
+    /** The method's own listener, which this class may have wrapped. */
+    public static Call.Listener unwrap(Call.Listener listener) {
+        return listener instanceof ChargedCall charged ? charged.inner : listener;
+    }
+
     private Call.Listener start(
             Call.Handler handler, boolean isRenewal, @Nullable VitalRequests vital) {
         long bytes = (isContender ? CONTENDER_BYTES : CALL_BYTES) + call.headers().bytes();

@@ -2,6 +2,7 @@ package dev.plinth.server.clients.local;
 
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
+import dev.plinth.server.clients.call.ChargedCall;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.Receiver;
 import dev.plinth.server.clients.encoding.EncodedResponse;
@@ -105,12 +106,13 @@ public final class LocalCall extends Call {
 
     /** See {@link Receiver#takesTurnFor}. */
     public boolean takesTurnFor(int length, Runnable next) {
-        return !(listener instanceof Receiver receiver) || receiver.takesTurnFor(length, next);
+        return !(ChargedCall.unwrap(listener) instanceof Receiver receiver)
+                || receiver.takesTurnFor(length, next);
     }
 
     /** Gives that turn back before the request is sent. The call then takes another one. */
     public void giveUpTurn() {
-        if (listener instanceof Receiver receiver) {
+        if (ChargedCall.unwrap(listener) instanceof Receiver receiver) {
             receiver.leave(/* isMeasured= */ false);
         }
     }

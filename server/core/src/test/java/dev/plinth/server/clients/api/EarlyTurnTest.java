@@ -1,0 +1,80 @@
+package dev.plinth.server.clients.api;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.TenantMemory;
+import dev.plinth.server.clients.call.ChargedCall;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.call.Receiver;
+import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.clients.local.LocalCall;
+import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.rpc.ServedMethod;
+import dev.plinth.server.shared.memory.MemoryShare;
+import io.grpc.Status;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The gateway asks for a turn before it reads a large body. */
+final class EarlyTurnTest {
+    private static final class Busy extends Receiver {
+        Busy(Call call) {
+            super(call, MemoryBudget.unbounded());
+        }
+
+        @Override
+        protected boolean mayArrive(int length) {
+            return false;
+        }
+
+        @Override
+        protected void resume() {}
+
+        @Override
+        protected void received(byte[] array, int offset, int length) {}
+    }
+
+    private static final class Deaf implements LocalCall.Caller {
+        @Override
+        public void response(EncodedResponse response) {}
+
+        @Override
+        public void closed(Status status) {}
+    }
+
+    @Test
+    void bodyForAKeyspaceWaitsForItsTurn(@TempDir Path folder) {
+        try (var around =
+                new ServiceSurroundings(folder, MemoryBudget.unbounded(), Runnable::run)) {
+            MemberState state = around.context.state();
+            MemoryShare share = new MemoryShare();
+            share.of(MemoryShare.Kind.CALLS).outOf(() -> 1 << 20);
+            TenantMemory tenant =
+                    new TenantMemory(state.auth(), state.alarms(), around.store.quotas(), share);
+            ServedMethod put =
+                    ChargedCall.around(
+                            new ServedMethod(KVGrpc.getPutMethod(), Busy::new), tenant, null);
+            MethodTable methods = new MethodTable(List.of(put), _ -> Meter.NONE, 1 << 20);
+            LocalCall call =
+                    new LocalServices(methods, around.timer)
+                            .call(
+                                    KVGrpc.getPutMethod(),
+                                    Headers.NONE,
+                                    Client.local(FakeCall.ORIGIN, null),
+                                    null,
+                                    Runnable::run,
+                                    new Deaf());
+            assertThat(call.takesTurnFor(1 << 20, () -> {})).isFalse();
+        }
+    }
+}
