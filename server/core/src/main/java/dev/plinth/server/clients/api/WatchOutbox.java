@@ -23,6 +23,7 @@ import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +44,9 @@ import org.jspecify.annotations.Nullable;
  * first and sent in parts. Each part gets its memory before it is copied, and keeps it until the
  * client has read it. A watcher whose part cannot get that ends as compacted: clients know how to
  * recover from this, while Go's client hides the reason of any other cancellation.
+ *
+ * <p>In a keyspace, a long message stays charged until the client has read it, and is only accepted
+ * while the budget has a reserve. Otherwise, many unread streams could fill the shared heap.
  *
  * <p>Any thread may add messages; nothing here blocks.
  */
@@ -67,6 +71,9 @@ final class WatchOutbox {
 
     /** How much the previous pairs of a message may add without being measured and charged. */
     private static final int UNCHARGED_BYTES_MAX = 64 << 10;
+
+    /** Up to this size, a keyspace's stream that can send gets events whatever the others hold. */
+    private static final int SHORT_BYTES_MAX = 16 << 10;
 
     /** Which form of events one watcher wants. */
     static final class Delivery {
@@ -101,12 +108,19 @@ final class WatchOutbox {
     private final DeliveryTurn delivery;
     private final Runnable onLoop = this::runOnLoop;
     private final Runnable onPool = this::run;
+    private final Runnable onReserve = this::wake;
     private final Runnable room;
     private final Consumer<Status> abort;
     private final MemoryBudget memory;
     private final WatchSendTimes times;
     private final ArrayDeque<Message> messages = new ArrayDeque<>();
     private final AtomicInteger wakeUps = new AtomicInteger();
+
+    /** What is charged for a tenant's long message that is sent, but not read. */
+    private final AtomicLong stalledBytes = new AtomicLong();
+
+    /** Only a constructor sets this. */
+    private boolean isTenant;
 
     // Guarded by the messages.
     private long eventBytes;
@@ -155,6 +169,7 @@ final class WatchOutbox {
                 times,
                 room,
                 abort);
+        isTenant = context.state().memory().tenant() != null;
     }
 
     WatchOutbox(
@@ -234,9 +249,11 @@ final class WatchOutbox {
             if (isDiscarded) {
                 return true;
             }
-            // A stream that can send accepts something in any case, so that it makes progress. A
+            // A stream that can send may exceed the quarter, so that it makes progress. A
             // stalled one must not: events from history are copies, and each stream would hold one.
-            if (eventCount == 0 && call.isReady()) {
+            if (eventCount == 0
+                    && call.isReady()
+                    && (!isLimited(bytes) || memory.hasBacklogReserve(onReserve))) {
                 memory.chargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES);
             } else if (eventCount >= EVENTS_MAX
                     || (eventCount > 0 && eventBytes + bytes > EVENT_BYTES_MAX)
@@ -249,6 +266,22 @@ final class WatchOutbox {
             messages.add(new Events(watchId, how, events, revision));
             return true;
         }
+    }
+
+    private boolean isLimited(long bytes) {
+        return isTenant && bytes > SHORT_BYTES_MAX;
+    }
+
+    private void chargeUntilRead(long bytes) {
+        memory.chargeBacklog(Use.WATCHES, bytes);
+        stalledBytes.addAndGet(bytes);
+        if (isOver) {
+            releaseStalled();
+        }
+    }
+
+    private void releaseStalled() {
+        memory.releaseBacklog(Use.WATCHES, stalledBytes.getAndSet(0));
     }
 
     boolean hasRoom() {
@@ -272,6 +305,8 @@ final class WatchOutbox {
     void ended() {
         isOver = true;
         discard();
+        memory.forgetBacklogWaiter(onReserve);
+        releaseStalled();
         releasePart();
         delivery.leave(/* isMeasured= */ false);
     }
@@ -357,6 +392,9 @@ final class WatchOutbox {
 
     private void sendWhileReady() {
         while (!isClosed && !call.isCancelled()) {
+            if (stalledBytes.get() > 0 && call.isReady()) {
+                releaseStalled();
+            }
             if (isPartSent && call.isReady()) {
                 releasePart();
                 unread = null;
@@ -452,14 +490,19 @@ final class WatchOutbox {
     /** Returns the first part if the previous pairs are too long to be sent at once. */
     private @Nullable WatchPart sendIfShort(Events message, long begun) {
         WatchEvents events = message.events();
+        WatchBody whole;
         if (message.delivery().previousPairs) {
             List<byte[]> encoded = events.encodedWithPrevious(store, UNCHARGED_BYTES_MAX);
             if (encoded == null) {
                 return partOf(message, 0);
             }
-            sendWhole(message, WatchBody.of(message.watchId(), false, encoded));
+            whole = WatchBody.of(message.watchId(), false, encoded);
         } else {
-            sendWhole(message, WatchBody.of(message.watchId(), events));
+            whole = WatchBody.of(message.watchId(), events);
+        }
+        sendWhole(message, whole);
+        if (isLimited(whole.size()) && !call.isReady()) {
+            chargeUntilRead(whole.size());
         }
         times.sent(WatchSendTimes.Kind.EVENTS, events.size(), begun);
         return null;

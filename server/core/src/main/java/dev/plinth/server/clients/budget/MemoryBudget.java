@@ -77,6 +77,7 @@ public final class MemoryBudget {
     private final MemoryPool incoming = new MemoryPool(this::incomingBytes, this::largestBytes);
     private final MemoryPool outgoing = new MemoryPool(this::outgoingBytes, this::largestBytes);
     private final Set<ArrivingRequest> arriving = ConcurrentHashMap.newKeySet();
+    private final Set<Runnable> backlogWaiters = ConcurrentHashMap.newKeySet();
     private final AtomicLong backlog = new AtomicLong();
     private final AtomicLong watchers = new AtomicLong();
     private final AtomicLong unreserved = new AtomicLong();
@@ -391,5 +392,36 @@ public final class MemoryBudget {
 
     public void releaseBacklog(Use use, long bytes) {
         chargeBacklog(use, -bytes);
+        if (!backlogWaiters.isEmpty() && isBacklogBelowHalf()) {
+            for (Runnable waiter : backlogWaiters) {
+                if (backlogWaiters.remove(waiter)) {
+                    waiter.run();
+                }
+            }
+        }
+    }
+
+    /**
+     * Whether a tenant's client may get a long message beyond the quarter. That is so up to half of
+     * the budget, which the queues of slow clients cannot fill.
+     *
+     * @param waiter if not, runs once when that has changed; must not take long
+     */
+    public boolean hasBacklogReserve(Runnable waiter) {
+        if (!isBounded() || isBacklogBelowHalf()) {
+            return true;
+        }
+        backlogWaiters.add(waiter);
+        fellShort();
+        // A release may have missed the waiter.
+        return isBacklogBelowHalf();
+    }
+
+    public void forgetBacklogWaiter(Runnable waiter) {
+        backlogWaiters.remove(waiter);
+    }
+
+    private boolean isBacklogBelowHalf() {
+        return backlog.get() <= largestBytes() / 2;
     }
 }

@@ -1,0 +1,133 @@
+package dev.plinth.server.clients.api;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.mvcc.WriteView;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.clients.budget.TenantMemory;
+import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.shared.memory.MemoryShare;
+import dev.plinth.server.testing.QuietLog;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Many watch streams that ask for history, and do not read it. */
+final class StalledWatchesTest {
+    private static final int BUDGET_BYTES = 8 << 20;
+    private static final int VALUE_BYTES = 500_000;
+    private static final int STREAMS = 40;
+
+    private final MemoryBudget memory = new MemoryBudget(BUDGET_BYTES);
+    private final ArrayDeque<Runnable> pool = new ArrayDeque<>();
+    private final List<FakeCall> calls = new ArrayList<>();
+    @TempDir private Path folder;
+    private ServiceSurroundings around;
+    private WatchHandler handler;
+
+    @BeforeEach
+    void start() {
+        around = new ServiceSurroundings(folder, memory, pool::add);
+        LeaderWatch leader = new LeaderWatch(around.member, QuietLog.create());
+        handler = new WatchHandler(around.context, leader, around.callers);
+    }
+
+    @AfterEach
+    void allMemoryComesBack() {
+        calls.forEach(FakeCall::cancel);
+        finishAll();
+        around.close();
+        assertThat(memory.chargedBytes(Use.WATCHES)).isZero();
+    }
+
+    private void becomeKeyspace() {
+        MemberState state = around.context.state();
+        state.memory()
+                .limitTenant(
+                        new TenantMemory(
+                                state.auth(),
+                                state.alarms(),
+                                around.store.quotas(),
+                                new MemoryShare()));
+    }
+
+    /** The stream stalls once it has got its only event. */
+    private FakeCall watch(int valueBytes) {
+        ByteString key = ByteString.copyFromUtf8("k" + calls.size());
+        try (WriteView view = around.store.write()) {
+            view.put(key.toByteArray(), new byte[valueBytes], 0);
+            view.end();
+        }
+        FakeCall call = new FakeCall(WatchGrpc.getWatchMethod());
+        calls.add(call);
+        call.receiver = response -> call.isReady = response.size() < valueBytes;
+        WatchCreateRequest.Builder create =
+                WatchCreateRequest.newBuilder()
+                        .setKey(key)
+                        .setStartRevision(around.store.currentRevision());
+        call.start(handler, WatchRequest.newBuilder().setCreateRequest(create).build().toByteArray());
+        finishAll();
+        return call;
+    }
+
+    private void finishAll() {
+        while (around.store.watchHub().doWork(0) > 0 || !pool.isEmpty()) {
+            while (!pool.isEmpty()) {
+                pool.remove().run();
+            }
+        }
+    }
+
+    private List<FakeCall> stalled() {
+        return calls.stream().filter(call -> !call.isReady).toList();
+    }
+
+    private void flood() {
+        for (int i = 0; i < STREAMS; i++) {
+            var _ = watch(VALUE_BYTES);
+        }
+    }
+
+    @Test
+    void keyspaceHoldsALimitedAmountAndGoesOnWhenItIsRead() {
+        becomeKeyspace();
+        flood();
+        assertThat(watch(1000).sent).as("short events pass").isEqualTo(2);
+        while (!stalled().isEmpty()) {
+            assertThat(stalled().size() * VALUE_BYTES).isLessThan(BUDGET_BYTES);
+            FakeCall call = stalled().getFirst();
+            call.isReady = true;
+            call.listener.ready();
+            finishAll();
+        }
+        assertThat(calls).allMatch(call -> call.sent == 2);
+    }
+
+    @Test
+    void endOfAStalledStreamMakesRoom() {
+        becomeKeyspace();
+        flood();
+        List<FakeCall> first = stalled();
+        calls.removeAll(first);
+        first.forEach(FakeCall::cancel);
+        finishAll();
+        assertThat(stalled().size()).isEqualTo(first.size());
+    }
+
+    @Test
+    void mainStoreServesEveryStreamThatCanSend() {
+        flood();
+        assertThat(stalled().size()).isEqualTo(STREAMS);
+    }
+}
