@@ -71,6 +71,10 @@ public final class WatchHub {
     /** Whether the next round begins at the first watcher of the next client. */
     private boolean isTurnOfFirst;
 
+    // Copies for metrics, whose thread must not wait for a long commit. Written with the lock held.
+    private volatile int watcherCount;
+    private volatile int slowWatcherCount;
+
     private volatile Runnable wakeUp = () -> {};
 
     /** Creates a hub for a history, given its newest revision. */
@@ -100,23 +104,14 @@ public final class WatchHub {
         this.wakeUp = wakeUp;
     }
 
+    /** Number of watchers. Takes no lock. */
     public int watcherCount() {
-        lock.lock();
-        try {
-            return synced.watchers() + behind.size();
-        } finally {
-            lock.unlock();
-        }
+        return watcherCount;
     }
 
-    /** Number of watchers that have fallen behind. */
+    /** Number of watchers that have fallen behind. Takes no lock. */
     public int slowWatcherCount() {
-        lock.lock();
-        try {
-            return behind.size();
-        } finally {
-            lock.unlock();
-        }
+        return slowWatcherCount;
     }
 
     // --- for streams; call these with the lock held ---
@@ -146,7 +141,7 @@ public final class WatchHub {
 
     void remove(Watcher watcher) {
         leave(watcher);
-        watcher.place = Watcher.Place.DONE;
+        place(watcher, Watcher.Place.DONE);
     }
 
     private void leave(Watcher watcher) {
@@ -171,6 +166,8 @@ public final class WatchHub {
             case BEHIND -> behind.add(watcher);
             case DONE -> {}
         }
+        slowWatcherCount = behind.size();
+        watcherCount = synced.watchers() + behind.size();
     }
 
     void wakeUp() {
@@ -457,8 +454,7 @@ public final class WatchHub {
         if (watcher.stream.touch()) {
             touched.add(watcher.stream);
         }
-        leave(watcher);
-        watcher.place = Watcher.Place.DONE;
+        remove(watcher);
     }
 
     private void serveFromHistory(Watcher watcher, WatcherIndex wanted, History.Slice slice) {
