@@ -24,6 +24,7 @@ class ReasonsTest {
                 "DAMAGED_MEMBER",
                 "NAME_TOO_LONG",
                 "LEARNER_REQUIRED",
+                "REMOVAL_REFUSED",
                 "RANGE_STREAM_SORT_UNSUPPORTED",
                 "RANGE_STREAM_FILTER_UNSUPPORTED"
             })

@@ -116,6 +116,9 @@ public enum EtcdError {
             "plinth: a cluster with keyspaces takes new members only as learners; add it with"
                     + " --learner, start it, and then promote it"),
 
+    /** Not in etcd: keyspaces object to a removal. The exception contains the text. */
+    REMOVAL_REFUSED(Code.FAILED_PRECONDITION, "plinth: cannot remove member"),
+
     /** An error without a fixed text. The exception contains the text. */
     UNMAPPED(Code.UNKNOWN, "", "");
 

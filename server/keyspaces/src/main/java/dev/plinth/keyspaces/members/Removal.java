@@ -129,7 +129,11 @@ final class Removal {
         } else if (mailbox.now() - progressAt < OBJECTION_NANOS) {
             pause();
         } else {
-            refuse(RefusedException.unmapped("cannot remove member " + name + ": " + objection));
+            // Nothing has changed yet. Later errors are Unknown, since it may still be removed.
+            refuse(
+                    RefusedException.of(
+                            EtcdError.REMOVAL_REFUSED,
+                            "cannot remove member " + name + ": " + objection));
         }
     }
 

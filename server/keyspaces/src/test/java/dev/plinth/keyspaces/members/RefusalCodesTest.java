@@ -20,7 +20,7 @@ class RefusalCodesTest {
         world.pass(3);
     }
 
-    private Status status(CompletionStage<Void> check) {
+    private Status status(CompletionStage<?> check) {
         world.pass(4);
         return ErrorMapping.status(RefusedException.of(check.toCompletableFuture().exceptionNow()));
     }
@@ -40,6 +40,15 @@ class RefusalCodesTest {
         assertThat(status.getCode()).isEqualTo(Status.Code.FAILED_PRECONDITION);
         assertThat(status.getDescription())
                 .startsWith(EtcdError.LEARNER_NOT_READY.text() + ": member m4 reports no");
+    }
+
+    @Test
+    void removalThatHasNotBegunFailsAPrecondition() {
+        world.member(2).troubled.add(1L);
+        Status status = status(world.member(1).remove(3));
+        assertThat(status.getCode()).isEqualTo(Status.Code.FAILED_PRECONDITION);
+        assertThat(status.getDescription())
+                .startsWith("etcdserver: plinth: cannot remove member m3: too few replicas");
     }
 
     @Test

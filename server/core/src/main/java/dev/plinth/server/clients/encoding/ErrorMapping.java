@@ -14,7 +14,11 @@ public final class ErrorMapping {
         return switch (refused.error()) {
             case UNMAPPED -> Status.UNKNOWN.withDescription(refused.getMessage());
             // etcd does not have these errors.
-            case NAMESPACE_QUOTA_EXCEEDED, MEMORY_BUDGET_EXCEEDED, DAMAGED_PAGE, DAMAGED_MEMBER ->
+            case NAMESPACE_QUOTA_EXCEEDED,
+                    MEMORY_BUDGET_EXCEEDED,
+                    DAMAGED_PAGE,
+                    DAMAGED_MEMBER,
+                    REMOVAL_REFUSED ->
                     refused.error()
                             .code()
                             .toStatus()
