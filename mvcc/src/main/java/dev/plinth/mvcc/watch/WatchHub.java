@@ -217,13 +217,11 @@ public final class WatchHub {
     }
 
     /**
-     * Whether a change of this key would become an event at once. Any thread. Says yes while the
-     * hub is busy, because a socket's thread must not wait for a long commit.
+     * Whether a change of this key would become an event at once. It waits for a commit, which may
+     * be long, so a socket's thread must not ask.
      */
     public boolean isWatched(byte[] key) {
-        if (!lock.tryLock()) {
-            return true;
-        }
+        lock.lock();
         try {
             return synced.concerns(key);
         } finally {

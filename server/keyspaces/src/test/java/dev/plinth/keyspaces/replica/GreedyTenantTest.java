@@ -357,7 +357,6 @@ class GreedyTenantTest {
         assertThat(stream.end()).isNull();
         stream.call.cancel();
         assertThat(greedy.open(WatchGrpc.getWatchMethod()).end()).isNull();
-        assertThat(replica.opened().store().watchHub().isWatched(new byte[] {'k'})).isTrue();
         assertThat(hasWaited).as("the commit has ended").isFalse();
         gate.release();
         assertThat(write.await()).matches(Status::isOk);
