@@ -34,6 +34,7 @@ public class WatchOutboxStress {
                     Runnable::run,
                     new DeliveryTurn(Runnable::run, null),
                     MemoryBudget.unbounded(),
+                    /* isTenant= */ false,
                     null,
                     new WatchSendTimes(new Metrics(), new SystemClock()),
                     () -> {},

@@ -421,7 +421,7 @@ final class WatchHandler implements Call.Handler {
         @Override
         public boolean compacted(long watchId, long compactRevision) {
             // As in etcd, the header of this response contains no revision.
-            outbox.offerResponse(0, WatchOutbox.compacted(watchId, compactRevision));
+            outbox.offerResponse(0, WatchSender.compacted(watchId, compactRevision));
             return true;
         }
 

@@ -5,25 +5,22 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.clients.budget.UnreadResponse;
 import dev.plinth.server.clients.call.CallGuard;
+import dev.plinth.server.clients.call.UnreadEvents;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
-import dev.plinth.server.clients.encoding.WatchBody;
 import dev.plinth.server.clients.encoding.WatchPart;
 import dev.plinth.server.clients.fair.DeliveryTurn;
 import dev.plinth.server.fair.Party;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
 import io.grpc.Status;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -40,13 +37,8 @@ import org.jspecify.annotations.Nullable;
  * anyway. Bulk work goes to the delivery pool, so that it does not hold up the loop's other calls.
  * There, the streams take turns.
  *
- * <p>Previous pairs can be far larger than their events. Unless they are short, they are measured
- * first and sent in parts. Each part gets its memory before it is copied, and keeps it until the
- * client has read it. A watcher whose part cannot get that ends as compacted: clients know how to
- * recover from this, while Go's client hides the reason of any other cancellation.
- *
- * <p>In a keyspace, a long message stays charged until the client has read it, and is only accepted
- * while the budget has a reserve. Otherwise, many unread streams could fill the shared heap.
+ * <p>{@link WatchSender} builds the responses with events. In a keyspace, {@link UnreadEvents}
+ * limits the long ones.
  *
  * <p>Any thread may add messages; nothing here blocks.
  */
@@ -69,12 +61,6 @@ final class WatchOutbox {
     /** What looking up a previous pair counts against that. Its size is not known before. */
     private static final int PREVIOUS_PAIR_BYTES = 8 << 10;
 
-    /** How much the previous pairs of a message may add without being measured and charged. */
-    private static final int UNCHARGED_BYTES_MAX = 64 << 10;
-
-    /** Up to this size, a keyspace's stream that can send gets events whatever the others hold. */
-    private static final int SHORT_BYTES_MAX = 16 << 10;
-
     /** Which form of events one watcher wants. */
     static final class Delivery {
         final boolean previousPairs;
@@ -89,38 +75,33 @@ final class WatchOutbox {
         }
     }
 
-    private sealed interface Message {}
+    sealed interface Message {}
 
     private record Response(EncodedResponse encoded, WatchSendTimes.Kind kind) implements Message {}
 
-    private record Events(long watchId, Delivery delivery, WatchEvents events, long revision)
+    /**
+     * @param bytes what is charged for them in the queue
+     */
+    record Events(long watchId, Delivery delivery, WatchEvents events, long revision, long bytes)
             implements Message {}
 
     /** The next part of events with long previous pairs. Always the first in the queue. */
     private record Rest(Events of, WatchPart part) implements Message {}
 
     private final Call call;
-    private final LocalMember member;
     private final Log log;
-    private final KeyValueStore store;
-    private final int messageBytesMax;
+    private final UnreadEvents unread;
+    private final WatchSender sender;
     private final Executor loop;
     private final DeliveryTurn delivery;
     private final Runnable onLoop = this::runOnLoop;
     private final Runnable onPool = this::run;
-    private final Runnable onReserve = this::wake;
     private final Runnable room;
     private final Consumer<Status> abort;
     private final MemoryBudget memory;
     private final WatchSendTimes times;
     private final ArrayDeque<Message> messages = new ArrayDeque<>();
     private final AtomicInteger wakeUps = new AtomicInteger();
-
-    /** What is charged for a tenant's long message that is sent, but not read. */
-    private final AtomicLong stalledBytes = new AtomicLong();
-
-    /** Only a constructor sets this. */
-    private boolean isTenant;
 
     // Guarded by the messages.
     private long eventBytes;
@@ -130,14 +111,6 @@ final class WatchOutbox {
     private boolean refused;
     private boolean isDiscarded;
     private @Nullable Status end;
-
-    /** The memory of the part that is next, or that was sent last. Set by the task that sends. */
-    private volatile @Nullable UnreadResponse unread;
-
-    private volatile boolean isOver;
-
-    /** Whether {@link #unread} belongs to a part that was sent. Only for the task that sends. */
-    private boolean isPartSent;
 
     /** Whether the call was closed with {@link #end}. Only for the task that sends. */
     private boolean isClosed;
@@ -165,11 +138,11 @@ final class WatchOutbox {
                 call::later,
                 new DeliveryTurn(context.threads().deliveries(), party),
                 context.memory(),
+                context.state().memory().tenant() != null,
                 context.measurements().log(),
                 times,
                 room,
                 abort);
-        isTenant = context.state().memory().tenant() != null;
     }
 
     WatchOutbox(
@@ -180,15 +153,18 @@ final class WatchOutbox {
             Executor loop,
             DeliveryTurn delivery,
             MemoryBudget memory,
+            boolean isTenant,
             Log log,
             WatchSendTimes times,
             Runnable room,
             Consumer<Status> abort) {
         this.call = call;
         this.log = log;
-        this.member = member;
-        this.store = store;
-        this.messageBytesMax = messageBytesMax;
+        Runnable wake = this::wake;
+        this.unread = new UnreadEvents(call, memory, isTenant, wake);
+        this.sender =
+                new WatchSender(
+                        call, member, store, messageBytesMax, memory, unread, log, times, wake);
         this.loop = loop;
         this.delivery = delivery;
         this.memory = memory;
@@ -208,7 +184,7 @@ final class WatchOutbox {
     }
 
     private void add(WatchSendTimes.Kind kind, long revision, WatchResponse body) {
-        EncodedResponse encoded = encode(revision, ResponseBody.of(body));
+        EncodedResponse encoded = sender.encode(revision, ResponseBody.of(body));
         synchronized (messages) {
             messages.add(new Response(encoded, kind));
             responseCount++;
@@ -244,16 +220,14 @@ final class WatchOutbox {
      *     when no one needs them
      */
     boolean offer(long watchId, Delivery how, WatchEvents events, long revision) {
-        long bytes = events.encodedBytes();
+        long bytes = unread.chargeOf(events, how.previousPairs);
         synchronized (messages) {
             if (isDiscarded) {
                 return true;
             }
             // A stream that can send may exceed the quarter, so that it makes progress. A
             // stalled one must not: events from history are copies, and each stream would hold one.
-            if (eventCount == 0
-                    && call.isReady()
-                    && (!isLimited(bytes) || memory.hasBacklogReserve(onReserve))) {
+            if (eventCount == 0 && call.isReady() && unread.hasReserve(bytes)) {
                 memory.chargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES);
             } else if (eventCount >= EVENTS_MAX
                     || (eventCount > 0 && eventBytes + bytes > EVENT_BYTES_MAX)
@@ -263,25 +237,10 @@ final class WatchOutbox {
             }
             eventCount++;
             eventBytes += bytes;
-            messages.add(new Events(watchId, how, events, revision));
+            unread.queued(bytes);
+            messages.add(new Events(watchId, how, events, revision, bytes));
             return true;
         }
-    }
-
-    private boolean isLimited(long bytes) {
-        return isTenant && bytes > SHORT_BYTES_MAX;
-    }
-
-    private void chargeUntilRead(long bytes) {
-        memory.chargeBacklog(Use.WATCHES, bytes);
-        stalledBytes.addAndGet(bytes);
-        if (isOver) {
-            releaseStalled();
-        }
-    }
-
-    private void releaseStalled() {
-        memory.releaseBacklog(Use.WATCHES, stalledBytes.getAndSet(0));
     }
 
     boolean hasRoom() {
@@ -303,26 +262,27 @@ final class WatchOutbox {
 
     /** Call this when the call is over. */
     void ended() {
-        isOver = true;
         discard();
-        memory.forgetBacklogWaiter(onReserve);
-        releaseStalled();
-        releasePart();
+        unread.close();
+        sender.close();
         delivery.leave(/* isMeasured= */ false);
     }
 
     private void discard() {
-        int events = 0;
-        long bytes = 0;
+        List<Message> dropped;
         synchronized (messages) {
             isDiscarded = true;
-            for (Message message : messages) {
-                if ((message instanceof Rest rest ? rest.of() : message) instanceof Events of) {
-                    events++;
-                    bytes += of.events().encodedBytes();
-                }
-            }
+            dropped = List.copyOf(messages);
             messages.clear();
+        }
+        int events = 0;
+        long bytes = 0;
+        for (Message message : dropped) {
+            if ((message instanceof Rest rest ? rest.of() : message) instanceof Events of) {
+                events++;
+                bytes += of.bytes();
+                unread.dequeued(of.bytes());
+            }
         }
         sent(events, bytes);
     }
@@ -345,7 +305,7 @@ final class WatchOutbox {
         long bytes;
         synchronized (messages) {
             long waiting = Math.min(eventBytes + (long) eventCount * MESSAGE_BYTES, TURN_BYTES_MAX);
-            boolean sendsEvents = eventCount > 0 && call.isReady() && !waitsForMemory();
+            boolean sendsEvents = eventCount > 0 && call.isReady() && !sender.isWaiting();
             bytes = sendsEvents ? Math.max(waiting, cost(messages.peek())) : 0;
         }
         // More may come before the task starts.
@@ -392,14 +352,7 @@ final class WatchOutbox {
 
     private void sendWhileReady() {
         while (!isClosed && !call.isCancelled()) {
-            if (stalledBytes.get() > 0 && call.isReady()) {
-                releaseStalled();
-            }
-            if (isPartSent && call.isReady()) {
-                releasePart();
-                unread = null;
-                isPartSent = false;
-            }
+            sender.releaseWhatIsRead();
             Message next;
             synchronized (messages) {
                 if (end != null) {
@@ -407,10 +360,7 @@ final class WatchOutbox {
                     call.close(end);
                     return;
                 }
-                if (isPartSent
-                        || waitsForMemory()
-                        || !call.isReady()
-                        || (messages.isEmpty() && !refused)) {
+                if (!sender.canSend() || (messages.isEmpty() && !refused)) {
                     return;
                 }
                 allowedBytes -= cost(messages.peek());
@@ -471,12 +421,15 @@ final class WatchOutbox {
         try {
             if (!message.delivery().hasEnded) {
                 WatchPart next =
-                        part == null ? sendIfShort(message, begun) : sendPart(message, part, begun);
+                        part == null
+                                ? sender.sendIfShort(message, begun)
+                                : sender.sendPart(message, part, begun);
                 isPutBack = next != null && putBack(new Rest(message, next));
             }
         } finally {
             if (!isPutBack) {
-                sent(1, message.events().encodedBytes());
+                unread.dequeued(message.bytes());
+                sent(1, message.bytes());
             }
         }
     }
@@ -485,134 +438,5 @@ final class WatchOutbox {
         synchronized (messages) {
             return !isDiscarded && messages.offerFirst(rest);
         }
-    }
-
-    /** Returns the first part if the previous pairs are too long to be sent at once. */
-    private @Nullable WatchPart sendIfShort(Events message, long begun) {
-        WatchEvents events = message.events();
-        WatchBody whole;
-        if (message.delivery().previousPairs) {
-            List<byte[]> encoded = events.encodedWithPrevious(store, UNCHARGED_BYTES_MAX);
-            if (encoded == null) {
-                return partOf(message, 0);
-            }
-            whole = WatchBody.of(message.watchId(), false, encoded);
-        } else {
-            whole = WatchBody.of(message.watchId(), events);
-        }
-        sendWhole(message, whole);
-        if (isLimited(whole.size()) && !call.isReady()) {
-            chargeUntilRead(whole.size());
-        }
-        times.sent(WatchSendTimes.Kind.EVENTS, events.size(), begun);
-        return null;
-    }
-
-    private WatchPart partOf(Events message, int from) {
-        boolean fragments = message.delivery().fragments;
-        return WatchPart.of(message.events(), from, fragments, messageBytesMax, store);
-    }
-
-    /** Returns the part that is next: the same one if it waits for memory, null if none is left. */
-    private @Nullable WatchPart sendPart(Events message, WatchPart part, long begun) {
-        if (!part.fitsMessage()) {
-            giveUp(message, part, "a response must be shorter than 2 GiB");
-            return null;
-        }
-        UnreadResponse charge = unread;
-        if (charge == null) {
-            charge = UnreadResponse.of(memory, part.memoryBytes(), this::wake);
-            unread = charge;
-        }
-        if (isOver) {
-            releasePart();
-            return null;
-        }
-        if (charge.isWaiting()) {
-            return part;
-        }
-        RefusedException refusal = charge.refusal();
-        if (refusal != null) {
-            unread = null;
-            giveUp(message, part, String.valueOf(refusal.getMessage()));
-            return null;
-        }
-        isPartSent = true;
-        boolean hasMore = part.to() < message.events().size();
-        List<byte[]> encoded = part.read(message.events(), store);
-        sendFragment(message, hasMore && message.delivery().fragments, encoded);
-        times.sent(WatchSendTimes.Kind.EVENTS, encoded.size(), begun);
-        return hasMore ? partOf(message, part.to()) : null;
-    }
-
-    private boolean waitsForMemory() {
-        UnreadResponse charge = unread;
-        return charge != null && charge.isWaiting();
-    }
-
-    /** Not with the lock held, since this wakes other streams. */
-    private void releasePart() {
-        UnreadResponse charge = unread;
-        if (charge != null) {
-            charge.close();
-        }
-    }
-
-    /** Like any compacted watcher, this one keeps its id until the client cancels it. */
-    private void giveUp(Events message, WatchPart part, String why) {
-        long revision = message.events().get(part.from()).modRevision();
-        message.delivery().hasEnded = true;
-        log.warn(
-                "cancelled a watcher as compacted, because previous values do not fit in memory",
-                "revision",
-                revision,
-                "reason",
-                why);
-        call.sendMessage(encode(0, ResponseBody.of(compacted(message.watchId(), revision + 1))));
-    }
-
-    /** The response that ends a watcher which needs a revision below this one. */
-    static WatchResponse compacted(long watchId, long compactRevision) {
-        return WatchResponse.newBuilder()
-                .setWatchId(watchId)
-                .setCanceled(true)
-                .setCompactRevision(compactRevision)
-                .build();
-    }
-
-    private void sendWhole(Events message, WatchBody whole) {
-        List<byte[]> encoded = whole.events();
-        if (message.delivery().fragments
-                && encoded.size() > 1
-                && whole.size() >= messageBytesMax) {
-            sendFragments(message, encoded);
-        } else {
-            call.sendMessage(encode(message.revision(), whole));
-        }
-    }
-
-    /** Divides events into messages below the size limit. A single event may exceed it. */
-    private void sendFragments(Events message, List<byte[]> encoded) {
-        int from = 0;
-        long bytes = 0;
-        for (int i = 0; i < encoded.size(); i++) {
-            int size = WatchBody.fieldSize(encoded.get(i).length);
-            if (i > from && bytes + size >= messageBytesMax) {
-                sendFragment(message, true, encoded.subList(from, i));
-                from = i;
-                bytes = 0;
-            }
-            bytes += size;
-        }
-        sendFragment(message, false, encoded.subList(from, encoded.size()));
-    }
-
-    private void sendFragment(Events message, boolean more, List<byte[]> events) {
-        call.sendMessage(encode(message.revision(), WatchBody.of(message.watchId(), more, events)));
-    }
-
-    private EncodedResponse encode(long revision, ResponseBody body) {
-        return EncodedResponse.of(
-                member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
     }
 }

@@ -2,8 +2,11 @@ package dev.plinth.server.clients.call;
 
 import dev.plinth.server.shared.memory.MemoryPlan;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
@@ -15,9 +18,12 @@ import org.jspecify.annotations.Nullable;
  * because the messages that open the window also arrive there. So if the unread responses take too
  * much memory, further calls wait before they create theirs.
  *
- * <p>A waiting call continues when another call on the connection ends. There always is another
- * one: a call with an unread response, or one that was just woken. Counting a response takes a lock
- * twice; a call with a short response only costs a volatile read. Thread-safe.
+ * <p>The long parts of watch streams count and wait in the same way.
+ *
+ * <p>A waiting call continues when another call on the connection ends, or a part is read. There
+ * always is another one: one with an unread response, or one that was just woken. Counting a
+ * response takes a lock twice; a call with a short response only costs a volatile read.
+ * Thread-safe.
  */
 public final class UnreadResponses {
 
@@ -32,6 +38,11 @@ public final class UnreadResponses {
 
     private final long bytesMax;
     private final SequencedMap<UnaryCall, Runnable> waiting = new LinkedHashMap<>();
+
+    private final Set<Runnable> waitingStreams = new LinkedHashSet<>();
+
+    /** What the connection's watch streams hold in a keyspace, apart from long parts. */
+    final UnreadEvents.OfConnection events = new UnreadEvents.OfConnection();
 
     /** Written with the lock held. */
     private volatile long bytes;
@@ -79,6 +90,46 @@ public final class UnreadResponses {
             bytes -= call.untakenBytes;
             call.untakenBytes = 0;
         }
+        wakeOthers();
+    }
+
+    /**
+     * Counts a part of a watch stream, unless too much is unread.
+     *
+     * @param othersMax a second limit for what is unread already
+     * @param retry after a refusal, runs once when something has been read; must not take long
+     */
+    public synchronized boolean tryAddPart(long partBytes, long othersMax, Runnable retry) {
+        if (isFull() || bytes > othersMax) {
+            waitingStreams.add(retry);
+            return false;
+        }
+        bytes += partBytes;
+        return true;
+    }
+
+    /** Stops counting a part, or waiting for it if the size is 0. May continue other calls. */
+    public void removePart(long partBytes, Runnable retry) {
+        synchronized (this) {
+            waitingStreams.remove(retry);
+            bytes -= partBytes;
+        }
+        if (partBytes > 0) {
+            wakeOthers();
+        }
+    }
+
+    private synchronized List<Runnable> takeWaitingStreams() {
+        if (waitingStreams.isEmpty() || isFull()) {
+            return List.of();
+        }
+        List<Runnable> all = List.copyOf(waitingStreams);
+        waitingStreams.clear();
+        return all;
+    }
+
+    private void wakeOthers() {
+        takeWaitingStreams().forEach(Runnable::run);
         for (int i = 0; i < WOKEN_AT_ONCE; i++) {
             Map.Entry<UnaryCall, Runnable> next = next();
             if (next == null) {

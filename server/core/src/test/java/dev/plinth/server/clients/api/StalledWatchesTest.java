@@ -10,10 +10,14 @@ import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.TenantMemory;
+import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.testing.QuietLog;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -64,12 +68,16 @@ final class StalledWatchesTest {
 
     /** The stream stalls once it has got its only event. */
     private FakeCall watch(int valueBytes) {
+        return watch(valueBytes, Client.local(FakeCall.ORIGIN, null));
+    }
+
+    private FakeCall watch(int valueBytes, Client client) {
         ByteString key = ByteString.copyFromUtf8("k" + calls.size());
         try (WriteView view = around.store.write()) {
             view.put(key.toByteArray(), new byte[valueBytes], 0);
             view.end();
         }
-        FakeCall call = new FakeCall(WatchGrpc.getWatchMethod());
+        FakeCall call = new FakeCall(WatchGrpc.getWatchMethod(), Headers.NONE, client);
         calls.add(call);
         call.receiver = response -> call.isReady = response.size() < valueBytes;
         WatchCreateRequest.Builder create =
@@ -104,6 +112,23 @@ final class StalledWatchesTest {
         becomeKeyspace();
         flood();
         assertThat(watch(1000).sent).as("short events pass").isEqualTo(2);
+        readAll();
+    }
+
+    @Test
+    void frozenConnectionLeavesTheReserveToOthers() {
+        becomeKeyspace();
+        Client frozen =
+                Client.connected(
+                        new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), null, false);
+        for (int i = 0; i < STREAMS; i++) {
+            var _ = watch(VALUE_BYTES, frozen);
+        }
+        assertThat(watch(VALUE_BYTES).sent).isEqualTo(2);
+        readAll();
+    }
+
+    private void readAll() {
         while (!stalled().isEmpty()) {
             assertThat(stalled().size() * VALUE_BYTES).isLessThan(BUDGET_BYTES);
             FakeCall call = stalled().getFirst();

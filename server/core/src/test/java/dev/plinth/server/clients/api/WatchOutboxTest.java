@@ -34,6 +34,7 @@ class WatchOutboxTest {
                     Runnable::run,
                     new DeliveryTurn(pool::add, null),
                     new MemoryBudget(BUDGET_BYTES),
+                    /* isTenant= */ false,
                     QuietLog.create(),
                     new WatchSendTimes(new Metrics(), TestClock.STOPPED),
                     () -> resumed++,

@@ -13,10 +13,14 @@ import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.Reservation;
+import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.testing.QuietLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -58,11 +62,16 @@ class WatchPreviousPairsTest {
     }
 
     private final class Stream {
-        final FakeCall call = new FakeCall(WatchGrpc.getWatchMethod());
+        final FakeCall call;
         final List<WatchResponse> responses = new ArrayList<>();
         boolean stalls;
 
         Stream(WatchCreateRequest.Builder create) {
+            this(create, connection());
+        }
+
+        Stream(WatchCreateRequest.Builder create, Client client) {
+            call = new FakeCall(WatchGrpc.getWatchMethod(), Headers.NONE, client);
             create.setKey(ByteString.copyFromUtf8("a")).setRangeEnd(ByteString.copyFromUtf8("b"));
             call.start(handler, request(create.setPrevKv(true)));
             call.receiver =
@@ -93,6 +102,11 @@ class WatchPreviousPairsTest {
             assertThat(events().stream().map(event -> event.getPrevKv().getValue().size()))
                     .containsOnly(VALUE_BYTES);
         }
+    }
+
+    private static Client connection() {
+        return Client.connected(
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), null, false);
     }
 
     private static byte[] request(WatchCreateRequest.Builder create) {
@@ -225,5 +239,40 @@ class WatchPreviousPairsTest {
             finishAll();
             assertThat(stream.responses.getLast().getCompactRevision()).isEqualTo(next + 1);
         }
+    }
+
+    @Test
+    void updateOfALargeValueDoesNotWaitBehindLists() {
+        try (Reservation lists = new Reservation(memory, Use.READS)) {
+            var _ = put(1, VALUE_BYTES);
+            Stream stream = new Stream(create());
+            assertThat(lists.tryHold(memory.largestBytes())).isTrue();
+            var _ = put(1, VALUE_BYTES);
+            finishAll();
+            stream.assertHasPreviousValues(1);
+        }
+    }
+
+    @Test
+    void frozenConnectionLeavesMemoryToOthersAndMissesNothing() {
+        var _ = put(2, VALUE_BYTES);
+        Client client = connection();
+        List<Stream> frozen = new ArrayList<>();
+        for (int i = 0; i < MORE_THAN_FIT; i++) {
+            frozen.add(new Stream(create(), client));
+            frozen.getLast().stalls = true;
+        }
+        var _ = put(1, 1);
+        finishAll();
+        assertThat(memory.waitingCalls()).isZero();
+
+        Stream healthy = new Stream(create());
+        deleteAll();
+        finishAll();
+        assertThat(healthy.events().size()).isEqualTo(2);
+
+        frozen.forEach(stream -> stream.stalls = false);
+        frozen.stream().filter(stream -> !stream.call.isReady).toList().forEach(Stream::read);
+        assertThat(frozen.stream().map(stream -> stream.events().size())).containsOnly(3);
     }
 }

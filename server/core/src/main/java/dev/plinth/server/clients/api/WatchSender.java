@@ -1,0 +1,273 @@
+package dev.plinth.server.clients.api;
+
+import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.server.clients.api.WatchOutbox.Events;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.UnreadResponse;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.UnreadEvents;
+import dev.plinth.server.clients.call.UnreadResponses;
+import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.clients.encoding.WatchBody;
+import dev.plinth.server.clients.encoding.WatchPart;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.server.state.result.ResponseBody;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Turns the events of a {@link WatchOutbox} into responses, and sends them.
+ *
+ * <p>Previous pairs can be far larger than their events. If so, they are measured first and sent in
+ * parts. Each part waits until its connection has few unread responses. Then it gets its memory
+ * before it is copied, and keeps it until the client has read it. A watcher whose part cannot get
+ * that ends as compacted: clients know how to recover from this, while Go's client hides the reason
+ * of any other cancellation.
+ *
+ * <p>Only for the task that sends, unless a method says otherwise. Nothing here blocks.
+ */
+final class WatchSender {
+    /** How much previous pairs may add to the shortest events without being measured. */
+    private static final int UNMEASURED_BYTES = 64 << 10;
+
+    /** A keyspace's budget can be smaller than the usual limit of a connection. */
+    private static final int CONNECTION_BUDGET_PARTS = 4;
+
+    private final Call call;
+    private final LocalMember member;
+    private final KeyValueStore store;
+    private final int messageBytesMax;
+    private final MemoryBudget memory;
+    private final UnreadEvents unreadEvents;
+    private final Log log;
+    private final WatchSendTimes times;
+    private final Runnable wake;
+    private final Runnable onConnectionRead = this::connectionHasRead;
+
+    /** Null for a call of the gateway. */
+    private final @Nullable UnreadResponses connection;
+
+    /** What {@link #connection} counts for the part. */
+    private final AtomicLong countedBytes = new AtomicLong();
+
+    /** The memory of the part that is next, or that was sent last. */
+    private volatile @Nullable UnreadResponse unread;
+
+    private volatile boolean waitsForConnection;
+    private volatile boolean isClosed;
+
+    /** Whether {@link #unread} belongs to a part that was sent. */
+    private boolean isPartSent;
+
+    /**
+     * @param wake runs when {@link #isWaiting} has become false
+     */
+    WatchSender(
+            Call call,
+            LocalMember member,
+            KeyValueStore store,
+            int messageBytesMax,
+            MemoryBudget memory,
+            UnreadEvents unreadEvents,
+            Log log,
+            WatchSendTimes times,
+            Runnable wake) {
+        this.call = call;
+        this.member = member;
+        this.store = store;
+        this.messageBytesMax = messageBytesMax;
+        this.memory = memory;
+        this.unreadEvents = unreadEvents;
+        this.log = log;
+        this.times = times;
+        this.wake = wake;
+        this.connection = Client.of(call).unread();
+    }
+
+    /** Gives back the memory of what the client has read. May wake other streams. */
+    void releaseWhatIsRead() {
+        if (unreadEvents.isStalled() && call.isReady()) {
+            unreadEvents.wasRead();
+        }
+        if (isPartSent && call.isReady()) {
+            releasePart();
+            unread = null;
+            isPartSent = false;
+        }
+    }
+
+    boolean canSend() {
+        return !isPartSent && !isWaiting() && call.isReady();
+    }
+
+    /** Whether the next part waits for its connection or for memory. Any thread. */
+    boolean isWaiting() {
+        UnreadResponse charge = unread;
+        return waitsForConnection || (charge != null && charge.isWaiting());
+    }
+
+    /** Call this when the call is over. Any thread. */
+    void close() {
+        isClosed = true;
+        releasePart();
+    }
+
+    /** Returns the first part if the previous pairs are too long to be sent at once. */
+    @Nullable WatchPart sendIfShort(Events message, long begun) {
+        WatchEvents events = message.events();
+        WatchBody whole;
+        if (message.delivery().previousPairs) {
+            // The events keep that much alive anyway, and all streams share it.
+            long added = UnreadEvents.PREVIOUS_RATIO_MAX * events.encodedBytes();
+            int addedMax = Math.clamp(added, UNMEASURED_BYTES, Integer.MAX_VALUE);
+            List<byte[]> encoded = events.encodedWithPrevious(store, addedMax);
+            if (encoded == null) {
+                return partOf(message, 0);
+            }
+            whole = WatchBody.of(message.watchId(), false, encoded);
+        } else {
+            whole = WatchBody.of(message.watchId(), events);
+        }
+        sendWhole(message, whole);
+        if (unreadEvents.isLimited(whole.size()) && !call.isReady()) {
+            unreadEvents.stalled(whole.size());
+        }
+        times.sent(WatchSendTimes.Kind.EVENTS, events.size(), begun);
+        return null;
+    }
+
+    private WatchPart partOf(Events message, int from) {
+        boolean fragments = message.delivery().fragments;
+        return WatchPart.of(message.events(), from, fragments, messageBytesMax, store);
+    }
+
+    /** Returns the part that is next: the same one if it waits, null if none is left. */
+    @Nullable WatchPart sendPart(Events message, WatchPart part, long begun) {
+        if (!part.fitsMessage()) {
+            giveUp(message, part, "a response must be shorter than 2 GiB");
+            return null;
+        }
+        UnreadResponse charge = unread;
+        if (charge == null && countForConnection(part.memoryBytes())) {
+            charge = UnreadResponse.of(memory, part.memoryBytes(), wake);
+            unread = charge;
+        }
+        if (isClosed) {
+            releasePart();
+            return null;
+        }
+        if (charge == null || charge.isWaiting()) {
+            return part;
+        }
+        RefusedException refusal = charge.refusal();
+        if (refusal != null) {
+            releasePart();
+            unread = null;
+            giveUp(message, part, String.valueOf(refusal.getMessage()));
+            return null;
+        }
+        isPartSent = true;
+        boolean hasMore = part.to() < message.events().size();
+        List<byte[]> encoded = part.read(message.events(), store);
+        sendFragment(message, hasMore && message.delivery().fragments, encoded);
+        times.sent(WatchSendTimes.Kind.EVENTS, encoded.size(), begun);
+        return hasMore ? partOf(message, part.to()) : null;
+    }
+
+    private boolean countForConnection(long bytes) {
+        if (connection == null) {
+            return true;
+        }
+        long othersMax =
+                memory.isBounded()
+                        ? memory.largestBytes() / CONNECTION_BUDGET_PARTS
+                        : Long.MAX_VALUE;
+        // First, because the wait may be over before the refusal returns.
+        waitsForConnection = true;
+        if (!connection.tryAddPart(bytes, othersMax, onConnectionRead)) {
+            return false;
+        }
+        waitsForConnection = false;
+        countedBytes.set(bytes);
+        return true;
+    }
+
+    private void connectionHasRead() {
+        waitsForConnection = false;
+        wake.run();
+    }
+
+    private void releasePart() {
+        UnreadResponse charge = unread;
+        if (charge != null) {
+            charge.close();
+        }
+        if (connection != null) {
+            connection.removePart(countedBytes.getAndSet(0), onConnectionRead);
+        }
+    }
+
+    /** Like any compacted watcher, this one keeps its id until the client cancels it. */
+    private void giveUp(Events message, WatchPart part, String why) {
+        long revision = message.events().get(part.from()).modRevision();
+        message.delivery().hasEnded = true;
+        log.warn(
+                "cancelled a watcher as compacted, because previous values do not fit in memory",
+                "revision",
+                revision,
+                "reason",
+                why);
+        call.sendMessage(encode(0, ResponseBody.of(compacted(message.watchId(), revision + 1))));
+    }
+
+    /** The response that ends a watcher which needs a revision below this one. */
+    static WatchResponse compacted(long watchId, long compactRevision) {
+        return WatchResponse.newBuilder()
+                .setWatchId(watchId)
+                .setCanceled(true)
+                .setCompactRevision(compactRevision)
+                .build();
+    }
+
+    private void sendWhole(Events message, WatchBody whole) {
+        List<byte[]> encoded = whole.events();
+        if (message.delivery().fragments
+                && encoded.size() > 1
+                && whole.size() >= messageBytesMax) {
+            sendFragments(message, encoded);
+        } else {
+            call.sendMessage(encode(message.revision(), whole));
+        }
+    }
+
+    /** Divides events into messages below the size limit. A single event may exceed it. */
+    private void sendFragments(Events message, List<byte[]> encoded) {
+        int from = 0;
+        long bytes = 0;
+        for (int i = 0; i < encoded.size(); i++) {
+            int size = WatchBody.fieldSize(encoded.get(i).length);
+            if (i > from && bytes + size >= messageBytesMax) {
+                sendFragment(message, true, encoded.subList(from, i));
+                from = i;
+                bytes = 0;
+            }
+            bytes += size;
+        }
+        sendFragment(message, false, encoded.subList(from, encoded.size()));
+    }
+
+    private void sendFragment(Events message, boolean more, List<byte[]> events) {
+        call.sendMessage(encode(message.revision(), WatchBody.of(message.watchId(), more, events)));
+    }
+
+    EncodedResponse encode(long revision, ResponseBody body) {
+        return EncodedResponse.of(
+                member.clusterId(), member.memberId(), revision, member.raftTerm(), body);
+    }
+}
