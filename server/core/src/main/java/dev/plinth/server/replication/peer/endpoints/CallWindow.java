@@ -14,9 +14,45 @@ final class CallWindow {
 
     private final SequencedSet<Waiter> waiting = new LinkedHashSet<>();
     private int free;
+    private int freeAside;
 
-    CallWindow(int places) {
+    /**
+     * @param placesAside how many more calls may be in flight after {@link Place#stepAside}
+     */
+    CallWindow(int places, int placesAside) {
         this.free = places;
+        this.freeAside = placesAside;
+    }
+
+    /** The place that a call has got, if it may give that up before it ends. */
+    final class Place {
+        // Guarded by the window.
+        private boolean isAside;
+        private boolean isLeft;
+
+        /** Lets the next call in, unless too many have done so. At most once. */
+        void stepAside() {
+            synchronized (CallWindow.this) {
+                if (isLeft || freeAside == 0) {
+                    return;
+                }
+                freeAside--;
+                isAside = true;
+            }
+            leave();
+        }
+
+        /** Call this instead of {@link #leave}. */
+        void ended() {
+            synchronized (CallWindow.this) {
+                isLeft = true;
+                if (isAside) {
+                    freeAside++;
+                    return;
+                }
+            }
+            leave();
+        }
     }
 
     /** Takes a place. Returns false if the call waits for one. */

@@ -27,6 +27,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -49,19 +50,29 @@ public final class LeaderLeases implements LeaseCalls {
     private static final long PAUSE_NANOS = 50_000_000L;
     private static final int RESPONSE_BYTES_MAX = 100 << 20;
 
+    /**
+     * The leader answers the renewal of an expired lease only once that is revoked. After this
+     * time, a renewal lets the next one in, so that a mass expiry does not end healthy leases.
+     */
+    private static final long OVERDUE_NANOS = 250_000_000L;
+
     private enum Kind {
         /** Enough for 5,000 renewals per second with a round trip of 50 ms. */
-        RENEWAL("/leases", 256),
-        TIME("/leases/internal", 64),
+        RENEWAL("/leases", 256, 1024),
+        TIME("/leases/internal", 64, 0),
         /** Few, because the leader's budget does not count these responses. */
-        KEYS("/leases/internal", 4);
+        KEYS("/leases/internal", 4, 0);
 
         final String path;
         final int inFlightMax;
 
-        Kind(String path, int inFlightMax) {
+        /** How many overdue calls may be in flight beside those. */
+        final int overdueMax;
+
+        Kind(String path, int inFlightMax, int overdueMax) {
             this.path = path;
             this.inFlightMax = inFlightMax;
+            this.overdueMax = overdueMax;
         }
     }
 
@@ -178,7 +189,8 @@ public final class LeaderLeases implements LeaseCalls {
             target = new Target(leaderId, PeerUrl.of(urls.get(attempts++ % urls.size())));
             CallWindow window =
                     windows.computeIfAbsent(
-                            new Way(leaderId, kind), way -> new CallWindow(way.kind().inFlightMax));
+                            new Way(leaderId, kind),
+                            way -> new CallWindow(way.kind().inFlightMax, way.kind().overdueMax));
             long left = Math.max(1, deadlineNanos - clock.monotonicNanos());
             if (window.enter(this)) {
                 // A paused leader does not respond, and there may already be another one.
@@ -214,6 +226,13 @@ public final class LeaderLeases implements LeaseCalls {
         }
 
         private void send(CallWindow window, long limitNanos) {
+            CallWindow.Place place = window.new Place();
+            Future<?> overdue =
+                    kind.overdueMax == 0
+                            ? null
+                            : dialer.nextLoop()
+                                    .schedule(
+                                            place::stepAside, OVERDUE_NANOS, TimeUnit.NANOSECONDS);
             var _ =
                     http.post(
                                     target().url(),
@@ -225,23 +244,28 @@ public final class LeaderLeases implements LeaseCalls {
                                                     "application/protobuf"),
                                     limitNanos,
                                     RESPONSE_BYTES_MAX)
-                            .whenComplete((response, _) -> ended(window, response));
+                            .whenComplete((response, _) -> {
+                                if (overdue != null) {
+                                    overdue.cancel(false);
+                                }
+                                ended(place, response);
+                            });
         }
 
-        private void ended(CallWindow window, PeerHttp.@Nullable Response response) {
+        private void ended(CallWindow.Place place, PeerHttp.@Nullable Response response) {
             if (kind != Kind.KEYS || response == null) {
-                window.leave();
+                place.ended();
                 received(response);
                 return;
             }
             try {
                 // The place stays taken, so that bodies do not pile up before the pool.
                 reads.execute(() -> {
-                    window.leave();
+                    place.ended();
                     received(response);
                 });
             } catch (RejectedExecutionException _) {
-                window.leave();
+                place.ended();
                 result.completeExceptionally(RefusedException.of(EtcdError.STOPPED));
             }
         }

@@ -133,6 +133,18 @@ final class ForwardedLeasesTest {
     }
 
     @Test
+    void renewalsThatTheLeaderKeepsWaitingMakeWayForOthers() throws IOException {
+        AtomicInteger arrived = new AtomicInteger();
+        elect(_ -> arrived.incrementAndGet() > 256);
+        List<CompletableFuture<?>> calls = many(() -> leases.renew(7));
+        while (arrived.get() < 256 && !Thread.currentThread().isInterrupted()) {
+            loop.run(TimeUnit.MILLISECONDS.toNanos(10));
+        }
+        clock.advanceMillis(250);
+        await(calls.getLast(), EtcdError.LEASE_NOT_FOUND);
+    }
+
+    @Test
     void cancelledCallsLeaveTheQueue() throws IOException {
         elect(_ -> true);
         many(() -> leases.timeToLive(7, true)).forEach(call -> call.cancel(false));
