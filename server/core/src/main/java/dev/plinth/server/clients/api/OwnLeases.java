@@ -12,11 +12,20 @@ import dev.plinth.walio.io.Clock;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 
 /** This member's own leases, for use while it is the leader. */
 public final class OwnLeases implements LeaseCalls {
+    /**
+     * Enough for four followers. Their own limits do not bound the queue, because a list stays in
+     * it when their attempt times out. They try again after a refusal.
+     */
+    private static final int PENDING_LISTS_MAX = 16;
+
+    private final Semaphore pendingLists = new Semaphore(PENDING_LISTS_MAX);
     private final LocalMember member;
     private final Lessor lessor;
     private final LeaseRenewal renewal;
@@ -108,10 +117,27 @@ public final class OwnLeases implements LeaseCalls {
     }
 
     private void onPool(Runnable work, CompletableFuture<?> result) {
+        if (!pendingLists.tryAcquire()) {
+            result.completeExceptionally(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
+            return;
+        }
+        // A future, because a pool that stops cancels those which it drops.
+        FutureTask<Boolean> task =
+                new FutureTask<>(work, true) {
+                    @Override
+                    protected void done() {
+                        pendingLists.release();
+                        if (isCancelled()) {
+                            result.completeExceptionally(RefusedException.of(EtcdError.STOPPED));
+                        } else if (state() == State.FAILED) {
+                            result.completeExceptionally(RefusedException.of(exceptionNow()));
+                        }
+                    }
+                };
         try {
-            reads.execute(work);
+            reads.execute(task);
         } catch (RejectedExecutionException _) {
-            result.completeExceptionally(RefusedException.of(EtcdError.STOPPED));
+            task.cancel(false);
         }
     }
 

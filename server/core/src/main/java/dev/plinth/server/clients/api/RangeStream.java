@@ -32,6 +32,7 @@ import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
 import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
@@ -99,10 +100,6 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         }
     }
 
-    private Runnable awaitTurn(StreamSender sender) throws InterruptedException {
-        return PacedRange.withListTurn(share.awaitPiece(sender.call(), targetBytes), turns);
-    }
-
     private void read(RangeRequest request, Caller caller, StreamSender sender)
             throws RefusedException, InterruptedException {
         if (request.getCountOnly()) {
@@ -129,13 +126,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         if (!sender.awaitRoom()) {
             return;
         }
-        Runnable endTurn = awaitTurn(sender);
-        try {
-            onPool(() -> sendSorted(request, caller, sender));
-        } finally {
-            turns.release();
-            endTurn.run();
-        }
+        inTurnOnPool(sender, () -> sendSorted(request, caller, sender));
     }
 
     private void sendSorted(RangeRequest request, Caller caller, StreamSender sender)
@@ -164,6 +155,29 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         void run() throws RefusedException;
     }
 
+    /** Takes no list turn: the pool limits this work, and its queue would hold up all lists. */
+    private void inTurnOnPool(StreamSender sender, Work work)
+            throws RefusedException, InterruptedException {
+        Runnable endTurn = share.awaitPiece(sender.call(), targetBytes);
+        try {
+            onPool(work);
+        } finally {
+            endTurn.run();
+        }
+    }
+
+    private void inListTurn(StreamSender sender, Work work)
+            throws RefusedException, InterruptedException {
+        Runnable endTurn =
+                PacedRange.withListTurn(share.awaitPiece(sender.call(), targetBytes), turns);
+        try {
+            work.run();
+        } finally {
+            turns.release();
+            endTurn.run();
+        }
+    }
+
     /**
      * Waits for work that may count keys. At an old revision, that visits all of them, and nothing
      * preempts the virtual threads, which all stores share.
@@ -177,6 +191,8 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         reads.execute(task);
         try {
             task.get();
+        } catch (CancellationException _) {
+            throw RefusedException.of(EtcdError.STOPPED);
         } catch (ExecutionException e) {
             switch (e.getCause()) {
                 case RefusedException refused -> throw refused;
@@ -217,16 +233,13 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         if (!sender.awaitRoom()) {
             return;
         }
-        Runnable endTurn = share.awaitPiece(sender.call(), targetBytes);
-        try {
-            onPool(() -> {
-                try (ReadView view = store.read()) {
-                    sendWhole(request, caller, sender, view);
-                }
-            });
-        } finally {
-            endTurn.run();
-        }
+        inTurnOnPool(
+                sender,
+                () -> {
+                    try (ReadView view = store.read()) {
+                        sendWhole(request, caller, sender, view);
+                    }
+                });
     }
 
     private void chunks(RangeRequest request, Caller caller, StreamSender sender)
@@ -235,16 +248,10 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         try (var _ = start.held()) {
             Parts parts = new Parts(request, caller, sender, start);
             while (!parts.isComplete && sender.awaitRoom()) {
-                Runnable endTurn = awaitTurn(sender);
-                try {
-                    if (parts.mayReachLimit()) {
-                        onPool(parts::sendNext);
-                    } else {
-                        parts.sendNext();
-                    }
-                } finally {
-                    turns.release();
-                    endTurn.run();
+                if (parts.mayReachLimit()) {
+                    inTurnOnPool(sender, parts::sendNext);
+                } else {
+                    inListTurn(sender, parts::sendNext);
                 }
             }
         }

@@ -22,6 +22,7 @@ import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.clients.fair.KeyspaceShare;
+import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Lane;
 import dev.plinth.server.fair.LimitSyntax;
 import dev.plinth.server.fair.Party;
@@ -30,6 +31,7 @@ import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.shared.threads.CallThreads;
+import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -41,6 +43,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -62,9 +65,17 @@ final class LongLeaseCallsTest {
     /** For each response, whether the read pool has sent it. */
     private final List<Boolean> sentOnPool = new ArrayList<>();
 
+    private final Semaphore listTurns = new Semaphore(1);
+    private boolean hasTakenListTurnToPool;
+    private boolean isPoolStopped;
     private boolean isOnPool;
     private final Executor pool =
             task -> {
+                if (isPoolStopped) {
+                    drop(task);
+                    return;
+                }
+                hasTakenListTurnToPool |= listTurns.availablePermits() == 0;
                 boolean before = isOnPool;
                 isOnPool = true;
                 task.run();
@@ -75,6 +86,13 @@ final class LongLeaseCallsTest {
     private Lessor lessor;
     private MethodTable methods;
     private KeyspaceShare share = KeyspaceShare.NONE;
+
+    /** What a keyspace's stop does to a task that waits. */
+    private static void drop(Runnable task) {
+        if (task instanceof Future<?> awaited) {
+            awaited.cancel(false);
+        }
+    }
 
     private final class Leader implements LeaseCalls {
         @Override
@@ -115,7 +133,7 @@ final class LongLeaseCallsTest {
                                 new Leader(),
                                 cluster.downgrades(),
                                 cluster.upgrades()),
-                        new CallThreads(pool, here, new Semaphore(1), here, here, around.timer),
+                        new CallThreads(pool, here, listTurns, here, here, around.timer),
                         usual.limits(),
                         memory,
                         usual.measurements(),
@@ -268,5 +286,46 @@ final class LongLeaseCallsTest {
             assertThat(call(KVGrpc.getRangeStreamMethod(), counting).end()).isEqualTo(Status.OK);
         }
         assertThat(sentOnPool).containsExactly(true, true, true);
+        assertThat(hasTakenListTurnToPool).isFalse();
+        assertThat(listTurns.availablePermits()).isOne();
+    }
+
+    @Test
+    void streamWhoseCountIsDroppedEndsAsStopped() {
+        isPoolStopped = true;
+        RangeRequest.Builder count =
+                RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8("k")).setCountOnly(true);
+        assertThat(call(KVGrpc.getRangeStreamMethod(), count).end().getDescription())
+                .isEqualTo(EtcdError.STOPPED.status().getDescription());
+    }
+
+    @Test
+    void leaderRefusesListsBeyondItsLimitAndEndsDroppedOnes() {
+        lessor.promote(1, 0, 0);
+        List<Runnable> queued = new ArrayList<>();
+        OwnLeases own =
+                new OwnLeases(
+                        around.member,
+                        lessor,
+                        1 << 20,
+                        Runnable::run,
+                        queued::add,
+                        TestClock.STOPPED);
+        List<CompletionStage<?>> lists = new ArrayList<>();
+        for (int i = 0; i < 100; i++) {
+            lists.add(own.timeToLive(LEASE, true));
+        }
+        assertThat(queued.size()).isEqualTo(16);
+        assertThat(errorOf(lists.getLast())).isEqualTo(EtcdError.TOO_MANY_REQUESTS);
+        assertThat(own.timeToLive(LEASE, false)).isCompleted();
+
+        queued.removeLast().run();
+        CompletionStage<?> next = own.timeToLive(LEASE, true);
+        drop(queued.getLast());
+        assertThat(errorOf(next)).isEqualTo(EtcdError.STOPPED);
+    }
+
+    private static EtcdError errorOf(CompletionStage<?> stage) {
+        return RefusedException.of(stage.toCompletableFuture().exceptionNow()).error();
     }
 }
