@@ -37,12 +37,13 @@ final class SharedWatch {
     /**
      * The part of a request that must be equal for two watches to be shared. The proxy always wants
      * to know the progress, and {@link ClientWatch} passes it on only to clients that want it, too.
+     * Previous values come in fragments, since a member may lack the memory for a whole revision.
      */
     static WatchCreateRequest interestOf(WatchCreateRequest request) {
         return request.toBuilder()
                 .clearWatchId()
                 .clearStartRevision()
-                .clearFragment()
+                .setFragment(request.getPrevKv())
                 .setProgressNotify(true)
                 .build();
     }

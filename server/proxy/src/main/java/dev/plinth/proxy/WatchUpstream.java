@@ -6,6 +6,7 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchProgressRequest;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.api.mvccpb.Event;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -43,6 +44,9 @@ final class WatchUpstream {
     /** The watches that the cluster has not created yet, in the order of the requests. */
     private final Deque<SharedWatch> pending = new ArrayDeque<>();
 
+    /** Events from fragments, whose revision may go on. Only for the call's listener. */
+    private final List<Event> unfinished = new ArrayList<>();
+
     private long lastId;
 
     /** Requests without a response so far. The member never responds to some of them. */
@@ -70,8 +74,11 @@ final class WatchUpstream {
                 new ClientCall.Listener<>() {
                     @Override
                     public void onMessage(WatchResponse response) {
-                        owner.onResponse(WatchUpstream.this, keys.out(response));
-                        if (!isPaced) {
+                        WatchResponse whole = wholeRevisions(response);
+                        if (whole != null) {
+                            owner.onResponse(WatchUpstream.this, keys.out(whole));
+                        }
+                        if (!isPaced || whole == null) {
                             call.request(1);
                         }
                     }
@@ -83,6 +90,37 @@ final class WatchUpstream {
                 },
                 new Metadata());
         call.request(1);
+    }
+
+    /**
+     * Joins fragments, because a client's position is a revision. No other events come between the
+     * fragments of a response. Returns null if no revision is complete yet.
+     */
+    private @Nullable WatchResponse wholeRevisions(WatchResponse response) {
+        if (response.getEventsCount() == 0) {
+            // A member that gives up in the middle of a revision cancels the watch.
+            unfinished.clear();
+            return response;
+        }
+        if (unfinished.isEmpty() && !response.getFragment()) {
+            return response;
+        }
+        unfinished.addAll(response.getEventsList());
+        int end = unfinished.size();
+        if (response.getFragment()) {
+            long last = unfinished.getLast().getKv().getModRevision();
+            if (unfinished.getFirst().getKv().getModRevision() == last) {
+                return null;
+            }
+            while (unfinished.get(end - 1).getKv().getModRevision() == last) {
+                end--;
+            }
+        }
+        List<Event> complete = unfinished.subList(0, end);
+        WatchResponse whole =
+                response.toBuilder().clearFragment().clearEvents().addAllEvents(complete).build();
+        complete.clear();
+        return whole;
     }
 
     ClientIdentity caller() {

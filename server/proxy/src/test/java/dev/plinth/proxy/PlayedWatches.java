@@ -45,7 +45,15 @@ final class PlayedWatches extends WatchGrpc.WatchImplBase {
 
         /** Sends changes of a key at these revisions. */
         void changed(long revision, long id, long... revisions) {
-            WatchResponse.Builder response = answer(revision, id);
+            send(answer(revision, id), revisions);
+        }
+
+        /** The same, as a fragment that another one follows. */
+        void fragment(long revision, long id, long... revisions) {
+            send(answer(revision, id).setFragment(true), revisions);
+        }
+
+        private void send(WatchResponse.Builder response, long... revisions) {
             for (long changed : revisions) {
                 response.addEvents(
                         Event.newBuilder()

@@ -107,6 +107,26 @@ class WatchProxyTest {
     }
 
     @Test
+    void previousValuesComeInFragmentsAndGoOnAsWholeRevisions() {
+        WatchingClient client = client("ann", ALL);
+        client.watchWithPrevious("k");
+        wires.settle();
+        Line line = cluster.line();
+        assertThat(line.requests().getFirst().getCreateRequest().getFragment()).isTrue();
+        line.created(5, 1);
+        line.fragment(8, 1, 6);
+        line.fragment(8, 1, 6, 7);
+        line.fragment(8, 1, 7);
+        line.changed(8, 1, 7, 8);
+        line.fragment(9, 1, 9);
+        line.compacted(0, 1, 10);
+        wires.settle();
+        assertThat(client.heard())
+                .containsExactly(
+                        "0@5 created", "0@8 6 6", "0@8 7 7 7 8", "0@0 canceled compacted 10");
+    }
+
+    @Test
     void watchOfHistoryIsSeparateUntilItHasCaughtUp() {
         WatchingClient present = watching("ann", 0, 5);
         WatchingClient past = watching("bob", 2, 5);

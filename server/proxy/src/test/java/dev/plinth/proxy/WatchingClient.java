@@ -49,6 +49,9 @@ final class WatchingClient {
         if (response.getCreated()) {
             text.append(" created");
         }
+        if (response.getFragment()) {
+            text.append(" fragment");
+        }
         if (response.getCanceled()) {
             text.append(" canceled");
         }
@@ -71,6 +74,14 @@ final class WatchingClient {
                                         .setKey(ByteString.copyFromUtf8(key))
                                         .setStartRevision(startRevision))
                         .build());
+    }
+
+    void watchWithPrevious(String key) {
+        WatchCreateRequest.Builder create =
+                WatchCreateRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8(key))
+                        .setPrevKv(true);
+        call.sendMessage(WatchRequest.newBuilder().setCreateRequest(create).build());
     }
 
     void cancel(long id) {
