@@ -42,6 +42,22 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
+     * Like {@link #tryHold}, for a call that cannot wait. It passes those that do, and keeps what it
+     * has if the rest does not fit.
+     */
+    public boolean tryGrowTo(long bytes) {
+        long before = Math.max(held, 0);
+        if (!memory.isBounded() || bytes <= before) {
+            return true;
+        }
+        if (!memory.poolOf(use).tryTakeInstead(bytes, before)) {
+            return false;
+        }
+        replaceWith(bytes);
+        return true;
+    }
+
+    /**
      * Waits for an amount that {@link #tryHold} did not get. One of the callbacks runs, possibly
      * within this call, unless this is closed first. They must not take long.
      */

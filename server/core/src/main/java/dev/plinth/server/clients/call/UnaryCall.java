@@ -208,9 +208,9 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         return false;
     }
 
-    /** Like {@link #reserve}, but never waits. If it returns false, the call holds nothing. */
+    /** Like {@link #reserve}, but never waits; see {@link Reservation#tryGrowTo}. */
     public boolean tryReserve(long bytes) {
-        return bytes <= 0 || responseMemory().tryHold(bytes);
+        return bytes <= 0 || responseMemory().tryGrowTo(bytes);
     }
 
     private Reservation responseMemory() {

@@ -72,7 +72,15 @@ public final class MemoryPool {
 
     /** Takes an amount if it fits and has nobody to wait behind. */
     public boolean tryTake(long bytes) {
-        return laneOf(bytes).waiting == 0 && takeIfFits(bytes);
+        return laneOf(bytes).waiting == 0 && takeIfFits(bytes, 0);
+    }
+
+    /**
+     * Takes an amount before those that wait, if it fits in place of an earlier one. The caller
+     * then gives the earlier one back.
+     */
+    public boolean tryTakeInstead(long bytes, long earlierBytes) {
+        return takeIfFits(bytes, laneOf(bytes).equals(laneOf(earlierBytes)) ? earlierBytes : 0);
     }
 
     /** Takes an amount that cannot wait, even if it does not fit. */
@@ -88,12 +96,12 @@ public final class MemoryPool {
         }
     }
 
-    private boolean takeIfFits(long bytes) {
+    private boolean takeIfFits(long bytes, long replacedBytes) {
         AtomicLong taken = laneOf(bytes).taken;
         long before;
         do {
             before = taken.get();
-            if (bytes > limitFor(bytes) - before) {
+            if (bytes - replacedBytes > limitFor(bytes) - before) {
                 return false;
             }
         } while (!taken.compareAndSet(before, before + bytes));
@@ -152,7 +160,7 @@ public final class MemoryPool {
     }
 
     private synchronized @Nullable Waiter nextThatFits(Lane lane) {
-        if (lane.waiters.isEmpty() || !takeIfFits(lane.waiters.getFirst().bytes())) {
+        if (lane.waiters.isEmpty() || !takeIfFits(lane.waiters.getFirst().bytes(), 0)) {
             return null;
         }
         lane.stalledSeconds = 0;

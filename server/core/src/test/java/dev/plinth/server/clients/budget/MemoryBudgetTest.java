@@ -30,6 +30,18 @@ class MemoryBudgetTest {
     }
 
     @Test
+    void growingNeedsOnlyTheDifferenceAndLosesNothing() {
+        Reservation growing = read(20 * MIB);
+        read(20 * MIB);
+        assertThat(growing.tryGrowTo(30 * MIB)).isTrue();
+        assertThat(growing.tryGrowTo(40 * MIB)).isFalse();
+        assertThat(memory.chargedBytes(Use.READS)).isEqualTo(30 * MIB);
+        assertThat(told).isEmpty();
+        growing.close();
+        assertThat(memory.chargedBytes(Use.READS)).isEqualTo(20 * MIB);
+    }
+
+    @Test
     void callWaitsForOthersAndIsRefusedOnlyIfItCannotFit() {
         Reservation first = read(30 * MIB);
         Reservation second = read(30 * MIB);
