@@ -20,6 +20,7 @@ class ReasonsTest {
                 "INVALID_NAMESPACE_QUOTA",
                 "NAMESPACE_QUOTA_EXCEEDED",
                 "MEMORY_BUDGET_EXCEEDED",
+                "RESPONSE_DROPPED",
                 "DAMAGED_PAGE",
                 "DAMAGED_MEMBER",
                 "NAME_TOO_LONG",

@@ -107,6 +107,12 @@ public enum EtcdError {
     /** Not in etcd: requests already use too much memory. The exception contains the text. */
     MEMORY_BUDGET_EXCEEDED(Code.RESOURCE_EXHAUSTED, "plinth: memory budget exceeded"),
 
+    /**
+     * Not in etcd: a write was applied, but there is no memory for its response. Repeating it would
+     * write twice. The exception contains the text.
+     */
+    RESPONSE_DROPPED(Code.INTERNAL, "plinth: the request was applied, but has no response"),
+
     /** Not in etcd, whose members stop: the database cannot store such a name. */
     NAME_TOO_LONG(Code.INVALID_ARGUMENT, "plinth: name of a user or role exceeds 32768 bytes"),
 

@@ -16,6 +16,7 @@ public final class ErrorMapping {
             // etcd does not have these errors.
             case NAMESPACE_QUOTA_EXCEEDED,
                     MEMORY_BUDGET_EXCEEDED,
+                    RESPONSE_DROPPED,
                     DAMAGED_PAGE,
                     DAMAGED_MEMBER,
                     REMOVAL_REFUSED ->

@@ -220,13 +220,13 @@ public final class Applier {
                                         + unread.getMessage()));
     }
 
-    /** The text is not that of a call that the budget has refused, which a client may repeat. */
+    /** The error is not that of a call that the budget has refused, which a client may repeat. */
     private ApplyResult unlessTooLarge(ApplyResult result) {
         return !room.end() || !(result instanceof ApplyResult.Done done)
                 ? result
                 : new ApplyResult.Refused(
                         RefusedException.of(
-                                EtcdError.MEMORY_BUDGET_EXCEEDED,
+                                EtcdError.RESPONSE_DROPPED,
                                 "the request was applied at revision "
                                         + done.revision()
                                         + ", but there is no memory for its response"));
