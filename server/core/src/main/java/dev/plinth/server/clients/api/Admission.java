@@ -138,7 +138,7 @@ final class Admission {
         this.validator = new RequestValidator(txnOperationsMax);
         this.callers = callers;
         this.rights = new RequestRights(auth, store.lessor());
-        this.sizes = new ResponseSizes(store.watchHub()::isWatched);
+        this.sizes = new ResponseSizes(store.watchHub()::isWatched, memory.limitBytes());
         this.rangeGate = new RangeGate(context.state(), rights, reads.executor());
         this.namespaces = new NamespaceCheck(store.quotas());
         this.proposer = proposer;

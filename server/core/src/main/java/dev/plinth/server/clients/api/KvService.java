@@ -49,7 +49,6 @@ final class KvService {
     private final RequestRights rights;
 
     private final MemoryBudget memory;
-    private final ResponseSizes sizes;
 
     /** For work that may block for long. */
     private final Executor computations;
@@ -76,7 +75,6 @@ final class KvService {
                         recorder.operations());
 
         this.memory = context.memory();
-        this.sizes = new ResponseSizes(context.state().store().watchHub()::isWatched);
 
         this.computations = context.threads().computations();
         this.context = context;
@@ -111,7 +109,7 @@ final class KvService {
         long startNanos = clock.monotonicNanos();
         try (ReadView view = store.read()) {
 
-            long bytes = memory.isBounded() ? sizes.responseBytes(request, view) : 0;
+            long bytes = memory.isBounded() ? ResponseSizes.readBytes(request, view) : 0;
             if (bytes > memory.limitBytes() / WHOLE_TXN_BUDGET_PARTS) {
                 readLongTxn(request, caller, call, view, retry);
             } else if (call.reserve(bytes, retry)) {
@@ -133,7 +131,7 @@ final class KvService {
                 Math.min(
                         PacedRange.pieceBytes(context.limits().requestBytesMax()),
                         memory.limitBytes() / WHOLE_TXN_BUDGET_PARTS);
-        long heldBytes = sizes.responseBytes(outline, view) + pieceBytes;
+        long heldBytes = ResponseSizes.readBytes(outline, view) + pieceBytes;
         if (!call.reserve(heldBytes, retry)) {
             return;
         }

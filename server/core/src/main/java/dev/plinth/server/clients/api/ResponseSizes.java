@@ -52,9 +52,14 @@ final class ResponseSizes {
     private static final int UNCOUNTED_KEYS_MAX = 600;
 
     private final Predicate<byte[]> isWatched;
+    private final long budgetBytes;
 
-    ResponseSizes(Predicate<byte[]> isWatched) {
+    /**
+     * @param budgetBytes a write that needs more is refused, so it is not measured to its end
+     */
+    ResponseSizes(Predicate<byte[]> isWatched, long budgetBytes) {
         this.isWatched = isWatched;
+        this.budgetBytes = budgetBytes;
     }
 
     /** The most keys that a range holds at a time. Counting ignores its filter. */
@@ -89,7 +94,22 @@ final class ResponseSizes {
         return Math.max(keys * USUAL_COPIED_BYTES, copiedBytes) + RangeSize.UNCHARGED_COPIED_BYTES;
     }
 
-    /** Memory for the pairs that a transaction returns or copies, whichever branch it takes. */
+    /** Memory for the pairs of a transaction that only reads, whichever branch it takes. */
+    static long readBytes(TxnRequest request, ReadView view) {
+        return Math.max(
+                readBytes(request.getSuccessList(), view),
+                readBytes(request.getFailureList(), view));
+    }
+
+    private static long readBytes(List<RequestOp> ranges, ReadView view) {
+        long bytes = 0;
+        for (RequestOp op : ranges) {
+            bytes += responseBytes(RangeQueries.of(op.getRequestRange()), view);
+        }
+        return bytes;
+    }
+
+    /** The same for the pairs that any other transaction returns or copies. */
     long responseBytes(TxnRequest request, ReadView view) {
         List<RequestOp> success = request.getSuccessList();
         List<RequestOp> failure = request.getFailureList();
@@ -116,6 +136,9 @@ final class ResponseSizes {
                                                 op.getRequestTxn().getFailureList(), puts, view));
                         case REQUEST_NOT_SET -> 0;
                     };
+            if (bytes > budgetBytes) {
+                break;
+            }
         }
         return bytes;
     }
@@ -155,7 +178,7 @@ final class ResponseSizes {
     long responseBytes(DeleteRangeRequest request, ReadView view) {
         byte[] end = RangeQueries.end(request.getRangeEnd());
         long bytes = end == null ? 0 : deletion(request, view);
-        if (request.getPrevKv()) {
+        if (request.getPrevKv() && bytes <= budgetBytes) {
             bytes += responseBytes(RangeQuery.of(request.getKey().toByteArray(), end, 0, 0), view);
         }
         return bytes;
@@ -174,13 +197,17 @@ final class ResponseSizes {
         if (sample.size() == 0) {
             return 0;
         }
+        boolean hasEvents = isWatched.test(sample.key(sample.size() - 1));
+        int keyCopies = hasEvents ? 4 : 1;
+        long count = sample.more() ? count(first, view) : sample.size();
+        long fixedBytes = count * (DELETED_BYTES + (hasEvents ? EVENT_BYTES : 0));
         RangeSize all =
-                sample.more() ? measure(RangeQueries.of(keys), view) : RangeSize.of(first, sample);
-        long eventBytes =
-                isWatched.test(sample.key(sample.size() - 1))
-                        ? all.pairs() * EVENT_BYTES + 3 * all.bytes()
-                        : 0;
-        return all.pairs() * DELETED_BYTES + all.bytes() + eventBytes;
+                sample.more() ? new RangeSize(RangeQueries.of(keys)) : RangeSize.of(first, sample);
+        boolean goesOn = sample.more();
+        while (goesOn && fixedBytes + keyCopies * all.bytes() <= budgetBytes) {
+            goesOn = all.addPiece(view);
+        }
+        return fixedBytes + keyCopies * all.bytes();
     }
 
     private static RangeSize measure(RangeQuery query, ReadView view) {
@@ -212,7 +239,7 @@ final class ResponseSizes {
                     + Math.min(bytes, all.bytes())
                     + pairs * RangeSize.DECODED_BYTES;
         } catch (MvccException _) {
-            // The revision is compacted. That is an error only if the range is carried out.
+            // The revision does not exist. That is an error only if the range is carried out.
             return 0;
         }
     }

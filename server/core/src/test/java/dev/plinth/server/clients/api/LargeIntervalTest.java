@@ -65,7 +65,7 @@ final class LargeIntervalTest {
 
     private long inTxn(RangeRequest.Builder range) {
         RequestOp.Builder op = RequestOp.newBuilder().setRequestRange(range);
-        return new ResponseSizes(_ -> false)
+        return new ResponseSizes(_ -> false, Long.MAX_VALUE)
                 .responseBytes(TxnRequest.newBuilder().addSuccess(op).build(), view);
     }
 
@@ -85,11 +85,20 @@ final class LargeIntervalTest {
     }
 
     @Test
+    void deleteOfTooManyKeysIsOnlyCounted() {
+        var delete = DeleteRangeRequest.newBuilder().setKey(FROM).setRangeEnd(END).setPrevKv(true);
+        RequestOp op = RequestOp.newBuilder().setRequestDeleteRange(delete).build();
+        TxnRequest twice = TxnRequest.newBuilder().addSuccess(op).addSuccess(op).build();
+        assertThat(new ResponseSizes(_ -> false, KEYS).responseBytes(twice, view))
+                .isEqualTo(KEYS * 256L);
+    }
+
+    @Test
     void deleteIsChargedForEventsOnlyIfItIsWatched() {
         var delete = DeleteRangeRequest.newBuilder().setKey(FROM).setRangeEnd(END).build();
-        long plain = new ResponseSizes(_ -> false).responseBytes(delete, view);
+        long plain = new ResponseSizes(_ -> false, Long.MAX_VALUE).responseBytes(delete, view);
         assertThat(plain).isBetween(KEYS * 250L, KEYS * 300L);
-        assertThat(new ResponseSizes(_ -> true).responseBytes(delete, view))
+        assertThat(new ResponseSizes(_ -> true, Long.MAX_VALUE).responseBytes(delete, view))
                 .isGreaterThan(plain + KEYS * 80L);
     }
 

@@ -119,7 +119,7 @@ final class LongKeyRangesTest {
         assertThat(call(last).end().getDescription()).contains("a call gets at most");
 
         var txn = TxnRequest.newBuilder().addSuccess(RequestOp.newBuilder().setRequestRange(last));
-        assertThat(new ResponseSizes(_ -> false).responseBytes(txn.build(), view))
+        assertThat(new ResponseSizes(_ -> false, Long.MAX_VALUE).responseBytes(txn.build(), view))
                 .isGreaterThan(LONG_KEYS * LONG_BYTES);
     }
 
@@ -134,8 +134,16 @@ final class LongKeyRangesTest {
     void deleteIsChargedForLongKeysAfterShortOnes() {
         var delete = DeleteRangeRequest.newBuilder().setKey(FROM).setRangeEnd(END).build();
 
-        assertThat(new ResponseSizes(_ -> false).responseBytes(delete, view))
+        assertThat(new ResponseSizes(_ -> false, Long.MAX_VALUE).responseBytes(delete, view))
                 .isGreaterThan(LONG_KEYS * LONG_BYTES);
+    }
+
+    @Test
+    void deleteIsNotMeasuredBeyondTheBudget() {
+        var delete = DeleteRangeRequest.newBuilder().setKey(FROM).setRangeEnd(END).build();
+
+        assertThat(new ResponseSizes(_ -> false, 1 << 20).responseBytes(delete, view))
+                .isBetween((1L << 20) + 1, 2L << 20);
     }
 
     @ParameterizedTest

@@ -15,13 +15,16 @@ import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.replication.proposals.WaitRegistry;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.apply.Applier;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.auth.AuthApplier;
+import io.grpc.Status;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Collections;
@@ -106,7 +109,7 @@ final class SmallRequestsTest {
     private long afterPut(RangeRequest.Builder range) {
         TxnRequest txn = repeated(1, range).addSuccess(0, put("k0", VALUE_BYTES)).build();
         try (ReadView view = around.store.read()) {
-            return new ResponseSizes(_ -> false).responseBytes(txn, view);
+            return new ResponseSizes(_ -> false, Long.MAX_VALUE).responseBytes(txn, view);
         }
     }
 
@@ -216,6 +219,7 @@ final class SmallRequestsTest {
         applyProposal();
 
         assertThat(call.end().getDescription()).contains("the request was applied at revision 3");
+        assertThat(call.end().getCode()).isEqualTo(Status.Code.INTERNAL);
         assertThat(count("last", "m")).isEqualTo(1);
     }
 
@@ -249,6 +253,31 @@ final class SmallRequestsTest {
 
         assertThat(call.end().isOk()).isEqualTo(isReturned);
         assertThat(count("z", "zz")).isEqualTo(1);
+    }
+
+    @Test
+    void readOfAFutureRevisionIsNotRefusedForItsSize() {
+        store(30, VALUE_BYTES);
+        RangeRequest.Builder sorted = range("k", "l").setSortOrder(RangeRequest.SortOrder.DESCEND);
+        FakeCall call = call(repeated(1, sorted.setRevision(9)));
+
+        assertThat(call.end().getDescription()).isEqualTo(EtcdError.FUTURE_REVISION.text());
+    }
+
+    @Test
+    void responseThatOutgrowsItsEstimatePassesWaitingCalls() {
+        store(1, VALUE_BYTES / 8);
+        FakeCall call = call(repeated(12, range("k0", "")).addSuccess(put("last", 1)));
+        try (Reservation other = new Reservation(memory, Use.READS);
+                Reservation waiting = new Reservation(memory, Use.READS)) {
+            other.await(1 << 20, () -> {}, _ -> {});
+            waiting.await(memory.largestBytes(), () -> {}, _ -> {});
+            store(1, VALUE_BYTES);
+            applyProposal();
+
+            assertThat(memory.waitingCalls()).isEqualTo(1);
+            assertThat(call.end().isOk()).isTrue();
+        }
     }
 
     @Test
