@@ -55,8 +55,16 @@ public abstract class WatchingStore<E extends Exception> implements ContenderQue
         while (true) {
             RangeResponse leader = awaitLeader(oldest);
             observer.leads(leader);
+            // The value may be large, and the wait long.
+            leader = withoutValue(leader);
             follow(leader.getKvs(0).getKey(), leader.getHeader().getRevision() + 1, observer);
         }
+    }
+
+    /** Copies the key, which may share an array with the value. */
+    private static RangeResponse withoutValue(RangeResponse leader) {
+        ByteString key = ByteString.copyFrom(leader.getKvs(0).getKey().asReadOnlyByteBuffer());
+        return response(leader.getHeader(), KeyValue.newBuilder().setKey(key).build());
     }
 
     private RangeResponse awaitLeader(RangeRequest oldest) throws E, InterruptedException {

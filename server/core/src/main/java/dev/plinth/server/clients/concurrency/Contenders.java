@@ -60,6 +60,11 @@ final class Contenders extends WatchingStore<StatusException> {
         own.keeps(response.getSerializedSize());
     }
 
+    /** The same once only a key is left, which the call watches. */
+    void keepsOnly(ByteString key) throws StatusException {
+        own.keeps(key.size());
+    }
+
     /** Withdraws the key of a caller, even if that has disconnected. */
     void withdraw(Cleanup cleanup) {
         own.isDetached = true;
@@ -122,7 +127,7 @@ final class Contenders extends WatchingStore<StatusException> {
     protected KeyWatch watch(ByteString key, ByteString end, long startRevision)
             throws StatusException, InterruptedException {
         // This may be the key of another contender, which is longer than the caller's request.
-        own.keeps(key.size());
+        keepsOnly(key);
         return new KeyWatch(own, key, end, startRevision);
     }
 

@@ -41,7 +41,7 @@ final class ElectionService {
                 throw e;
             }
         }
-        awaitOffice(candidates, queue, place);
+        awaitOffice(candidates, queue, entered);
         LeaderKey.Builder leader =
                 LeaderKey.newBuilder()
                         .setName(request.getName())
@@ -52,15 +52,18 @@ final class ElectionService {
     }
 
     private static void awaitOffice(
-            Contenders candidates, ContenderQueue<StatusException> queue, Place place)
+            Contenders candidates, ContenderQueue<StatusException> queue, Contenders.Entered entered)
             throws StatusException, InterruptedException {
+        Place place = entered.place();
         try {
             if (queue.awaitTurn(place) == null) {
                 // Its lease has ended meanwhile, and someone else may lead.
                 throw Contenders.unknown("election: session is expired");
             }
         } catch (StatusException | StatusRuntimeException | InterruptedException e) {
-            if (candidates.isCallerGone()) {
+            // A refused campaign must not win later. An older key may be that of a leader.
+            boolean isRefused = Status.fromThrowable(e).getCode() == Status.Code.RESOURCE_EXHAUSTED;
+            if (candidates.isCallerGone() || (isRefused && entered.isNew())) {
                 candidates.withdraw(() -> queue.leave(place));
             }
             throw e;
@@ -125,10 +128,17 @@ final class ElectionService {
                 request.getName(),
                 leader -> {
                     candidates.keeps(leader);
-                    if (!receiver.awaitRoom()) {
-                        throw Status.CANCELLED.asRuntimeException();
-                    }
+                    awaitRoom(receiver);
                     receiver.call().sendMessage(EncodedResponse.of(response(leader)));
+                    // The value stays in memory until the client has read it.
+                    awaitRoom(receiver);
+                    candidates.keepsOnly(leader.getKvs(0).getKey());
                 });
+    }
+
+    private static void awaitRoom(SingleRequest receiver) throws InterruptedException {
+        if (!receiver.awaitRoom()) {
+            throw Status.CANCELLED.asRuntimeException();
+        }
     }
 }

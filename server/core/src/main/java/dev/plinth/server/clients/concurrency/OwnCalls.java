@@ -35,7 +35,7 @@ final class OwnCalls {
     /** The charge of every contender covers so much. */
     private static final int KEPT_BYTES_FREE = 1 << 10;
 
-    /** An observer has the first value, the one that is being sent, and the next one. */
+    /** A value is in the response of the store, in its decoded form, and in what is being sent. */
     private static final long KEPT_COPIES = 3;
 
     private final LocalServices services;
@@ -71,15 +71,19 @@ final class OwnCalls {
 
     /**
      * Charges a tenant for a key or value of the store that the call keeps while it waits, also for
-     * its client to read. The largest one counts until the end of the call.
+     * its client to read. This replaces the previous charge.
      */
     synchronized void keeps(int bytes) throws StatusException {
-        long more = KEPT_COPIES * bytes - chargedBytes;
-        if (tenant == null || hasEnded || bytes <= KEPT_BYTES_FREE || more <= 0) {
+        long more = (bytes <= KEPT_BYTES_FREE ? 0 : KEPT_COPIES * bytes) - chargedBytes;
+        if (tenant == null || hasEnded || more == 0) {
             return;
         }
         try {
-            tenant.chargeCall(more, /* isVital= */ false);
+            if (more > 0) {
+                tenant.chargeCall(more, /* isVital= */ false);
+            } else {
+                tenant.releaseCall(-more);
+            }
         } catch (RefusedException refused) {
             throw ErrorMapping.status(refused).asException();
         }

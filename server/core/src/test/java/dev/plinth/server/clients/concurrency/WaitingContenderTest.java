@@ -6,11 +6,14 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.v3electionpb.CampaignRequest;
 import dev.plinth.api.v3electionpb.ElectionGrpc;
+import dev.plinth.api.v3electionpb.LeaderRequest;
 import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.api.v3lockpb.LockRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
@@ -56,6 +59,14 @@ final class WaitingContenderTest {
         call.call().respond(EncodedResponse.of(response.build()));
     }
 
+    private static void respondWithLeader(RangeRequest request, SingleRequest call) {
+        RangeResponse.Builder response = RangeResponse.newBuilder();
+        response.addKvsBuilder()
+                .setKey(NAME)
+                .setValue(UnsafeByteOperations.unsafeWrap(new byte[VALUE_BYTES]));
+        call.call().respond(EncodedResponse.of(response.build()));
+    }
+
     @SuppressWarnings("NullAway") // no deadline needs a timer
     private long keptBytes(MethodDescriptor<?, ?> method, MessageLite request) {
         MemoryBudget memory = MemoryBudget.unbounded();
@@ -68,6 +79,15 @@ final class WaitingContenderTest {
                                 null,
                                 RequestDecoder.of(KVGrpc.getTxnMethod()),
                                 WaitingContenderTest::respond));
+        ServedMethod range =
+                new ServedMethod(
+                        KVGrpc.getRangeMethod(),
+                        new SimpleHandler<>(
+                                memory,
+                                QuietLog.create(),
+                                null,
+                                RequestDecoder.of(KVGrpc.getRangeMethod()),
+                                WaitingContenderTest::respondWithLeader));
         Call.Handler refusing =
                 call -> {
                     call.close(Status.UNAVAILABLE);
@@ -81,7 +101,7 @@ final class WaitingContenderTest {
                             return refusing.start(call);
                         });
         ServedMethod delete = new ServedMethod(KVGrpc.getDeleteRangeMethod(), refusing);
-        LocalServices own = new LocalServices(table(List.of(txn, watch, delete)), null);
+        LocalServices own = new LocalServices(table(List.of(txn, range, watch, delete)), null);
         MethodTable served =
                 table(
                         new ConcurrencyServices(own, Runnable::run, memory, null, QuietLog.create())
@@ -101,6 +121,12 @@ final class WaitingContenderTest {
         CampaignRequest request = CampaignRequest.newBuilder().setName(NAME).setLease(7).build();
         assertThat(keptBytes(ElectionGrpc.getCampaignMethod(), request))
                 .isLessThan(VALUE_BYTES / 2);
+    }
+
+    @Test
+    void observerKeepsNoValue() {
+        LeaderRequest request = LeaderRequest.newBuilder().setName(NAME).build();
+        assertThat(keptBytes(ElectionGrpc.getObserveMethod(), request)).isLessThan(VALUE_BYTES / 2);
     }
 
     @Test
