@@ -36,6 +36,7 @@ final class BodyMemory {
     private boolean hasBegun;
     private @Nullable ArrivingRequest request;
     private @Nullable ArrivingRequest unfinished;
+    private @Nullable ArrivingRequest frame;
     private volatile long receivedBytes;
     private boolean isWaiting;
     private volatile boolean isRefused;
@@ -107,6 +108,20 @@ final class BodyMemory {
             unfinished = next;
             next.postpone(bytes);
             next.received((long) COPIES * bytes);
+        }
+    }
+
+    /** The same for the buffer of a web socket's frame. */
+    void keepsFrame(int bytes, Owner owner) {
+        if (frame != null) {
+            frame.end();
+            frame = null;
+        }
+        if (bytes > 0 && memory.isBounded()) {
+            ArrivingRequest next = newRequest(owner);
+            frame = next;
+            next.postpone(bytes);
+            next.received(bytes);
         }
     }
 

@@ -42,7 +42,7 @@ final class GatewayCall implements Exchange {
     /** Responses with a larger encoded size are not converted on the event loop. */
     private static final int SHORT_BYTES_MAX = 16 << 10;
 
-    /** So many JSON values may be in any document. That leaves room for nested transactions. */
+    /** So many JSON values may be in any document for a keyspace, as for nested transactions. */
     private static final long VALUES_BASE = 1 << 16;
 
     /** A compare and two operations have about 40 values if they spell out every field. */
@@ -64,6 +64,9 @@ final class GatewayCall implements Exchange {
 
     /** Whether a long body waits for its turn. Other services may refuse a call at its start. */
     private final boolean takesTurn;
+
+    /** The main store takes all that etcd takes. A tenant must not fill the memory of all. */
+    private final boolean isKeyspace;
 
     private @Nullable LocalCall call;
     private @Nullable String document;
@@ -95,8 +98,10 @@ final class GatewayCall implements Exchange {
             Executor background,
             int messageBytesMax,
             int txnOperationsMax,
+            boolean isKeyspace,
             BodyMemory body) {
         this.body = body;
+        this.isKeyspace = isKeyspace;
         this.starter = starter;
         this.json = json;
         this.background = background;
@@ -111,7 +116,9 @@ final class GatewayCall implements Exchange {
         this.splitter =
                 new JsonSplitter(
                         documentBytesMax(messageBytesMax),
-                        VALUES_BASE + VALUES_PER_OPERATION * txnOperationsMax,
+                        isKeyspace
+                                ? VALUES_BASE + VALUES_PER_OPERATION * txnOperationsMax
+                                : Long.MAX_VALUE,
                         this::document);
         this.requestPrototype =
                 Objects.requireNonNull(
@@ -146,6 +153,13 @@ final class GatewayCall implements Exchange {
             }
         } catch (JsonSyntaxException e) {
             malformed(e);
+        }
+    }
+
+    @Override
+    public void buffered(int bytes) {
+        if (isKeyspace && !over) {
+            body.keepsFrame(bytes, bodyOwner);
         }
     }
 
@@ -296,6 +310,7 @@ final class GatewayCall implements Exchange {
         over = true;
         splitter.discard();
         body.keepsUnfinished(0, bodyOwner);
+        body.keepsFrame(0, bodyOwner);
         if (document != null) {
             document = "";
         }

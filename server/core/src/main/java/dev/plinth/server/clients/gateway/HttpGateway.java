@@ -215,6 +215,7 @@ public final class HttpGateway implements DispatchedHttp {
                 background,
                 options.messageBytesMax(),
                 options.txnOperationsMax(),
+                options.isKeyspace(),
                 new BodyMemory(
                         options.memory(),
                         loop,

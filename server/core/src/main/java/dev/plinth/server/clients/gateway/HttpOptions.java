@@ -12,6 +12,7 @@ import java.util.Set;
  * @param certificatesNameUsers whether a client's certificate identifies its user
  * @param messageBytesMax maximum message size that a service accepts
  * @param txnOperationsMax value of {@code --max-txn-ops}
+ * @param isKeyspace whether the store is that of a tenant, whose requests have further limits
  * @param memory the budget that requests wait for
  */
 public record HttpOptions(
@@ -21,6 +22,7 @@ public record HttpOptions(
         boolean certificatesNameUsers,
         int messageBytesMax,
         int txnOperationsMax,
+        boolean isKeyspace,
         MemoryBudget memory) {
     public HttpOptions {
         corsOrigins = Set.copyOf(corsOrigins);

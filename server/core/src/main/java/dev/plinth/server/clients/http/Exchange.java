@@ -7,6 +7,9 @@ public interface Exchange {
     /** A part of the body. Only valid during the call. */
     void content(ByteBuf bytes);
 
+    /** A web socket now holds so much memory for a long frame that is not complete; may be 0. */
+    default void buffered(int bytes) {}
+
     /**
      * Whether the exchange takes more of the body. A web socket asks this after each message,
      * because it does not mark the end of a request.

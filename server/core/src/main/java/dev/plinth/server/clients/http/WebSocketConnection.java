@@ -39,8 +39,25 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
     /** The second byte of a frame, if two bytes with the length follow. One more says eight. */
     private static final int SHORT_LENGTH = 126;
 
+    /** Buffers up to this size are those of ordinary reads, which every connection has. */
+    private static final int USUAL_BUFFER_BYTES = 64 << 10;
+
+    /** Collects each frame as a whole. */
+    private static final class Frames extends WebSocket13FrameDecoder {
+        Frames(int bytesMax) {
+            super(true, false, bytesMax);
+        }
+
+        /** A single byte of the next frame keeps the whole buffer of the last one. */
+        int longBufferBytes() {
+            int bytes = internalBuffer().capacity();
+            return bytes > USUAL_BUFFER_BYTES ? bytes : 0;
+        }
+    }
+
     private final HttpConnection.Dispatcher dispatcher;
     private final HttpRequest request;
+    private final Frames frames;
 
     private @Nullable ChannelHandlerContext context;
     private @Nullable Exchange exchange;
@@ -63,7 +80,12 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
     /** The last read has ended, and the next one has not been requested. */
     private boolean isReadOwed;
 
-    private WebSocketConnection(HttpConnection.Dispatcher dispatcher, HttpRequest request) {
+    /** What the exchange knows of the decoder's buffer. */
+    private int reportedBytes;
+
+    private WebSocketConnection(
+            HttpConnection.Dispatcher dispatcher, HttpRequest request, int messageBytesMax) {
+        this.frames = new Frames(messageBytesMax);
         this.dispatcher = dispatcher;
         this.request = request;
     }
@@ -79,7 +101,8 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
             HttpRequest request,
             int messageBytesMax) {
         WebSocketConnection connection =
-                new WebSocketConnection(dispatcher, WebSocketHandshake.asCall(request));
+                new WebSocketConnection(
+                        dispatcher, WebSocketHandshake.asCall(request), messageBytesMax);
         before.channel().config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, false);
         before.writeAndFlush(WebSocketHandshake.response(request))
                 .addListener(ChannelFutureListener.CLOSE_ON_FAILURE);
@@ -88,7 +111,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
         pipeline.addBefore(decoder, null, new WebSocket13FrameEncoder(false));
         pipeline.replace(before.handler(), null, connection);
         connection.begin();
-        pipeline.replace(decoder, null, new WebSocket13FrameDecoder(true, false, messageBytesMax));
+        pipeline.replace(decoder, null, connection.frames);
         connection.context().read();
     }
 
@@ -161,6 +184,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
         if (current == null || isOver) {
             return;
         }
+        report(0);
         current.content(bytes);
         // A web socket has no end of the body, so the request ends when more would be ignored.
         if (!hasRequestEnded && !current.wantsMore()) {
@@ -171,8 +195,25 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
 
     @Override
     public void channelReadComplete(ChannelHandlerContext ctx) {
+        report(frames.longBufferBytes());
+        dropLongFrame();
         isReadOwed = true;
         readMore(ctx);
+    }
+
+    private void report(int bufferBytes) {
+        Exchange current = exchange;
+        if (current != null && bufferBytes != reportedBytes) {
+            reportedBytes = bufferBytes;
+            current.buffered(bufferBytes);
+        }
+    }
+
+    /** Nobody pays for it after the call, and a client that does not read could keep it for ever. */
+    private void dropLongFrame() {
+        if (isOver && frames.longBufferBytes() > 0) {
+            cutOff();
+        }
     }
 
     /** Stops reading while the client does not read its responses, including pongs. */
@@ -299,6 +340,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
                         context()
                                 .writeAndFlush(Unpooled.EMPTY_BUFFER)
                                 .addListener(ChannelFutureListener.CLOSE);
+                        dropLongFrame();
                     }
                 });
     }

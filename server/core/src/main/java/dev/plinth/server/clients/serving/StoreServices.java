@@ -90,6 +90,7 @@ public final class StoreServices {
                                 clients.usesCertificates(),
                                 messageBytesMax,
                                 context.limits().txnOperationsMax(),
+                                context.state().memory().tenant() != null,
                                 context.memory()),
                         context.state().auth()::isEnabled,
                         sites,

@@ -73,6 +73,7 @@ abstract class OpenClientPort {
                                 false,
                                 messageBytesMax,
                                 128,
+                                false,
                                 around.context.memory()),
                         () -> false,
                         List.of(

@@ -45,6 +45,7 @@ final class GatewayCallTest {
                         Runnable::run,
                         MESSAGE_BYTES_MAX,
                         128,
+                        false,
                         new BodyMemory(
                                 MemoryBudget.unbounded(), Runnable::run, -1, MESSAGE_BYTES_MAX));
         call.content(Unpooled.copiedBuffer("{\"create_request\":{\"key\":\"aw==\"}}", UTF_8));

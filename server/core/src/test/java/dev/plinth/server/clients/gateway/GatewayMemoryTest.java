@@ -40,6 +40,10 @@ final class GatewayMemoryTest {
         final List<Call> served = new ArrayList<>();
 
         Stream(int txnOperationsMax) {
+            this(txnOperationsMax, /* isKeyspace= */ true);
+        }
+
+        Stream(int txnOperationsMax, boolean isKeyspace) {
             call =
                     new GatewayCall(
                             this::start,
@@ -51,6 +55,7 @@ final class GatewayMemoryTest {
                             Runnable::run,
                             MESSAGE_BYTES_MAX,
                             txnOperationsMax,
+                            isKeyspace,
                             new BodyMemory(memory, loop::add, -1, MESSAGE_BYTES_MAX));
         }
 
@@ -125,6 +130,30 @@ final class GatewayMemoryTest {
         assertThat(stream.response.text()).isEmpty();
         assertThat(stream.send(withValues(73_729)).response.text())
                 .contains("\"code\":8", "document with more than 73728 values");
+    }
+
+    @Test
+    void mainStoreTakesAnyNumberOfValues() {
+        Stream stream = new Stream(128, /* isKeyspace= */ false);
+        assertThat(stream.send(withValues(108_000)).served).hasSize(1);
+    }
+
+    @Test
+    void unfinishedFramesOfAKeyspaceAreLimited() {
+        Stream first = new Stream(128);
+        Stream second = new Stream(128);
+        Stream main = new Stream(128, /* isKeyspace= */ false);
+        for (Stream stream : List.of(first, second, main)) {
+            stream.call.buffered(256 << 10);
+            stream.call.buffered(512 << 10);
+            stream.runLoop();
+        }
+        assertThat(first.response.text()).isEmpty();
+        assertThat(second.response.text()).contains("memory budget exceeded");
+        assertThat(main.response.text()).isEmpty();
+        assertThat(charged()).isEqualTo(512 << 10);
+        first.call.aborted();
+        assertThat(charged()).isZero();
     }
 
     @Test
