@@ -471,15 +471,28 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /**
-     * Reserves the part that is not zeroed yet. Truncates it first, because a recycled segment
-     * still has old records there.
-     */
+    /** Leaves the part that is not zeroed yet as reserved space, which reads as zeros. */
     private void reserveRest(Draft current) throws IOException {
-        current.file.writer().ftruncate(current.zeroedTo);
-        reserve(current.file.writer(), current.bytes);
+        if (current.isRecycled) {
+            dropRecords(current);
+        }
         if (options.zeroAhead()) {
             options.observer().fellBackToReservedSpace();
+        }
+    }
+
+    /** Keeps the blocks if it can, because to free them may stop the disk (see SpareSegments). */
+    private static void dropRecords(Draft current) throws IOException {
+        DiskFile writer = current.file.writer();
+        try {
+            writer.fallocate(
+                    AllocateMode.ZERO_RANGE, current.zeroedTo, current.bytes - current.zeroedTo);
+        } catch (PosixException e) {
+            if (e.errno() != Errno.EOPNOTSUPP) {
+                throw e;
+            }
+            writer.ftruncate(current.zeroedTo);
+            reserve(writer, current.bytes);
         }
     }
 
@@ -680,7 +693,7 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     private boolean hasSpaceForSpares() throws IOException {
-        return freeBytes() >= SpareSegments.FILES_MAX * options.segmentBytes();
+        return freeBytes() >= SpareSegments.FREE_SEGMENTS_MIN * options.segmentBytes();
     }
 
     private long freeBytes() throws IOException {

@@ -23,8 +23,14 @@ import org.jspecify.annotations.Nullable;
 final class SpareSegments {
     static final int KEPT_MAX = 4;
 
-    /** Beyond this, the disk's space matters more than a pause, and files are deleted at once. */
-    static final int FILES_MAX = 2 * KEPT_MAX;
+    /**
+     * Beyond this, files are deleted at once. One purge of a flooded log brings dozens, and the log
+     * takes most of them again before they have shrunk.
+     */
+    static final int FILES_MAX = 64;
+
+    /** With less free space than so many segments, the space matters more than a pause. */
+    static final int FREE_SEGMENTS_MIN = 2 * KEPT_MAX;
 
     static final long STEP_BYTES = 256 << 10;
 

@@ -8,6 +8,7 @@ import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -201,6 +202,38 @@ class BackgroundWorkTest {
             assertThat(disk.list(WAL)).hasSize(2);
         }
         assertThat(disk.list(WAL)).isEmpty();
+    }
+
+    /** On a file system that discards, a truncation of a whole segment would stop all logs. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aRecycledSegmentThatIsNeededEarlyLosesItsRecordsButNotItsBlocks(boolean canZeroRanges)
+            throws IOException {
+        try (SegmentAllocator allocator = allocator()) {
+            byte[] records = new byte[SEGMENT_BYTES];
+            Arrays.fill(records, (byte) 7);
+            Path spare = SpareSegments.nameFor(WAL.resolve(new SegmentName(0, 0).fileName()));
+            disk.putDurableFile(spare, records);
+            allocator.recycle(spare);
+            AtomicInteger truncations = new AtomicInteger();
+            disk.faults().stall(CallKind.TRUNCATE, NEXT::equals, 1, truncations::incrementAndGet);
+            if (!canZeroRanges) {
+                disk.faults().refuseAllocate();
+            }
+            allocator.start(0, SEGMENT_BYTES);
+            allocator.take().file().close();
+            assertThat(disk.content(NEXT)).isEqualTo(new byte[SEGMENT_BYTES]);
+            assertThat(truncations).hasValue(canZeroRanges ? 0 : 1);
+        }
+    }
+
+    /** A log that writes 100 MB a second fills so many segments between two purges. */
+    @Test
+    void thePurgeOfAFloodedLogFreesNothingAtOnce() throws IOException {
+        try (SegmentAllocator allocator = allocator()) {
+            addSpares(allocator, 48);
+            assertThat(disk.list(WAL)).hasSize(48);
+        }
     }
 
     @Test
