@@ -21,9 +21,10 @@ final class Pauses {
     /** A flood that nobody holds back must not starve this member. */
     private static final int OTHER_MEMBERS_MAX = 4;
 
-    // Between these loads of the machine, the pauses stay as they are.
-    private static final double LOAD_LOW = 0.6;
-    private static final double LOAD_HIGH = 0.75;
+    // Between these loads of the machine, the pauses stay as they are. Both are below a half,
+    // because a flood that fills the machine leaves half of it idle once it pauses.
+    private static final double LOAD_LOW = 0.25;
+    private static final double LOAD_HIGH = 0.4;
 
     private static final int STEPS = 4;
 

@@ -119,7 +119,7 @@ final class FairShareTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"0.3, 0.4, 0.6", "1, 0.2, 0.35"})
+    @CsvSource({"0.2, 0.4, 0.6", "1, 0.2, 0.35"})
     void keyspacesGetTheSameWhateverTheirUsers(double machineLoad, double least, double most) {
         member.machineLoad = machineLoad;
         Party crowded = member.scheduler.open("crowded", () -> 0);
@@ -213,7 +213,7 @@ final class FairShareTest {
     })
     void floodKeepsItsRateOnAMachineWithProcessorsToSpare(
             long bytes, long nanosPerCost, long leastMillis, long moreMillis) {
-        member.machineLoad = 0.3;
+        member.machineLoad = 0.2;
         member.nanosPerCost = nanosPerCost;
         member.distanceNanos =
                 () -> leastMillis * MILLI + member.random().nextLong(moreMillis * MILLI + 1);
@@ -223,9 +223,19 @@ final class FairShareTest {
         assertThat(hog.use(MEASURED)).isGreaterThan(0.8);
     }
 
+    /** The pauses themselves, and the waits for the disk, leave that much. */
+    @Test
+    void pausesStayIfHalfOfTheProcessorsAreIdle() {
+        member.machineLoad = 0.5;
+        Load hog = hog(member.scheduler.open("hog", () -> 0), "", LARGE, 1, 64);
+        var _ = polite(main);
+        measure(6 * SECOND, hog);
+        assertThat(hog.use(MEASURED)).isBetween(0.3, 0.65);
+    }
+
     @Test
     void pausesReturnWhenTheMachineIsBusyAgain() {
-        member.machineLoad = 0.3;
+        member.machineLoad = 0.2;
         Load hog = hog(member.scheduler.open("hog", () -> 0), "", LARGE, 1, 64);
         var _ = polite(main);
         member.run(6 * SECOND);
@@ -257,7 +267,7 @@ final class FairShareTest {
 
     @Test
     void keyspaceWithoutAQuorumTakesNothingFromOthers() {
-        member.machineLoad = 0.3;
+        member.machineLoad = 0.2;
         Load stuck = hog(member.scheduler.open("stuck", () -> 0), "", LARGE, 4, 100);
         stuck.isStuck = true;
         member.run(100 * MILLI);
