@@ -23,6 +23,8 @@ final class Neighbours implements AutoCloseable {
     private static final int SMALL_CLIENTS = 2000;
     private static final int LARGE_CLIENTS = 64;
     private static final int LARGE_BYTES = 400_000;
+    private static final int LIST_CLIENTS = 64;
+    private static final int LISTED_KEYS = 500;
     private static final int REVISIONS_PER_SECOND = 20_000;
     private static final int COMPACTIONS = 3;
     private static final Requests SMALL = Requests.of(1000, PacedPuts.VALUE_BYTES);
@@ -62,10 +64,11 @@ final class Neighbours implements AutoCloseable {
         // Each phase makes the busy keyspace larger, so the restores go first.
         add(report, "restored", restores(), alone);
         try (ClosedLoop load = new ClosedLoop(cluster.endpoint(busy), CONNECTIONS)) {
+            flood(report, "lists", () -> lists(load), alone);
             add(report, "compacted", compactions(load), alone);
-            flood(report, "flooded with small puts", load, SMALL, SMALL_CLIENTS, alone);
+            flood(report, "small puts", () -> puts(load, SMALL, SMALL_CLIENTS), alone);
             Requests large = Requests.of(LARGE_CLIENTS, LARGE_BYTES);
-            flood(report, "flooded with 400 KB puts", load, large, LARGE_CLIENTS, alone);
+            flood(report, "400 KB puts", () -> puts(load, large, LARGE_CLIENTS), alone);
         }
         return report;
     }
@@ -107,19 +110,31 @@ final class Neighbours implements AutoCloseable {
         return all;
     }
 
-    private void flood(
-            Report report,
-            String what,
-            ClosedLoop load,
-            Requests requests,
-            int clients,
-            Latencies alone)
+    private interface Flood {
+        LoadResult run() throws IOException, InterruptedException;
+    }
+
+    private void flood(Report report, String calls, Flood flood, Latencies alone)
             throws IOException, InterruptedException {
+        String what = "flooded with " + calls;
         progress.accept("neighbour: " + what);
         polite.startPhase();
-        LoadResult flood = load.runFor(KVGrpc.getPutMethod(), requests::put, clients, time);
+        LoadResult result = flood.run();
         add(report, what, polite.nextPhase(), alone);
-        report.figure("  the flood, puts/s", flood.perSecond());
+        report.figure("  the flood, calls/s", result.perSecond());
+    }
+
+    private LoadResult puts(ClosedLoop load, Requests requests, int clients)
+            throws IOException, InterruptedException {
+        return load.runFor(KVGrpc.getPutMethod(), requests::put, clients, time);
+    }
+
+    private LoadResult lists(ClosedLoop load) throws IOException, InterruptedException {
+        return load.runFor(
+                KVGrpc.getRangeMethod(),
+                number -> SMALL.range(number, LISTED_KEYS),
+                LIST_CLIENTS,
+                time);
     }
 
     @Override

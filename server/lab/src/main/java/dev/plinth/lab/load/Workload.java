@@ -120,7 +120,7 @@ public enum Workload {
         }
 
         /** Lists keys from one on, up to the end of those that begin with {@code bench/}. */
-        RangeRequest range(long number, int limit) {
+        public RangeRequest range(long number, int limit) {
             return RangeRequest.newBuilder()
                     .setKey(key(number))
                     .setRangeEnd(PREFIX_END)
