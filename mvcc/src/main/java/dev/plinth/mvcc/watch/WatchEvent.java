@@ -100,7 +100,8 @@ public final class WatchEvent {
         }
         byte[] found = pairs.withPrevious(encoded, key, modRevision, addedBytesMax);
         if (found != null) {
-            boolean isKept = found.length - encoded.length <= KEPT_RATIO_MAX * (long) encoded.length;
+            boolean isKept =
+                    found.length - encoded.length <= KEPT_RATIO_MAX * (long) encoded.length;
             withPrevious = isKept ? found : new WeakReference<>(found);
         }
         return found;

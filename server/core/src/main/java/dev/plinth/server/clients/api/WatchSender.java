@@ -237,9 +237,7 @@ final class WatchSender {
 
     private void sendWhole(Events message, WatchBody whole) {
         List<byte[]> encoded = whole.events();
-        if (message.delivery().fragments
-                && encoded.size() > 1
-                && whole.size() >= messageBytesMax) {
+        if (message.delivery().fragments && encoded.size() > 1 && whole.size() >= messageBytesMax) {
             sendFragments(message, encoded);
         } else {
             call.sendMessage(encode(message.revision(), whole));

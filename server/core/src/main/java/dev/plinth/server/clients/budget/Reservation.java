@@ -42,8 +42,8 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
-     * Like {@link #tryHold}, for a call that cannot wait. It passes those that do, and keeps what it
-     * has if the rest does not fit.
+     * Like {@link #tryHold}, for a call that cannot wait. It passes those that do, and keeps what
+     * it has if the rest does not fit.
      */
     public boolean tryGrowTo(long bytes) {
         long before = Math.max(held, 0);

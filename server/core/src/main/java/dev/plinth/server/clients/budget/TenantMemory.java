@@ -61,7 +61,9 @@ public final class TenantMemory {
         spare = new SpareRoom(() -> share.of(Kind.CALLS).limitBytes() / VITAL_PARTS);
     }
 
-    /** It comes on top of the limit of calls, because streams of renewals may fill that for good. */
+    /**
+     * It comes on top of the limit of calls, because streams of renewals may fill that for good.
+     */
     public SpareRoom spareRoom() {
         return spare;
     }

@@ -52,7 +52,9 @@ final class ElectionService {
     }
 
     private static void awaitOffice(
-            Contenders candidates, ContenderQueue<StatusException> queue, Contenders.Entered entered)
+            Contenders candidates,
+            ContenderQueue<StatusException> queue,
+            Contenders.Entered entered)
             throws StatusException, InterruptedException {
         Place place = entered.place();
         try {

@@ -209,7 +209,9 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
         }
     }
 
-    /** Nobody pays for it after the call, and a client that does not read could keep it for ever. */
+    /**
+     * Nobody pays for it after the call, and a client that does not read could keep it for ever.
+     */
     private void dropLongFrame() {
         if (isOver && frames.longBufferBytes() > 0) {
             cutOff();

@@ -23,8 +23,7 @@ final class AuthResponseMemoryTest {
 
     @Test
     void unreadResponsesStayWithinTheBudgetAndTheOthersFollow() {
-        ResponseBody large =
-                ResponseBody.of(StringValue.of("x".repeat(RESPONSE_BYTES)));
+        ResponseBody large = ResponseBody.of(StringValue.of("x".repeat(RESPONSE_BYTES)));
         MemoryBudget memory = new MemoryBudget(BUDGET_BYTES);
         try (ServiceSurroundings around = new ServiceSurroundings(folder, memory, Runnable::run)) {
             List<FakeCall> calls = new ArrayList<>();

@@ -126,7 +126,8 @@ final class ChargedContendersTest {
                         served(KVGrpc.getDeleteRangeMethod(), _ -> delete()),
                         new ServedMethod(WatchGrpc.getWatchMethod(), this::watch));
         LocalServices own = new LocalServices(table(store), around.timer);
-        var services = new ConcurrencyServices(own, Runnable::run, memory, tenant, QuietLog.create());
+        var services =
+                new ConcurrencyServices(own, Runnable::run, memory, tenant, QuietLog.create());
         FakeCall call = new FakeCall(method);
         call.receiver = _ -> charges.add(calls.usedBytes());
         call.start(table(services.methods()).find(method).handler(), request.toByteArray());

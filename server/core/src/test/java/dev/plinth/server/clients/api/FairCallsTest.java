@@ -431,7 +431,8 @@ final class FairCallsTest {
                         new LocalServices(methods, timer),
                         new StatusEndpoints(
                                 context.state(), new Metrics(), () -> null, QuietLog.create()),
-                        new HttpOptions(true, Set.of(), Set.of(), false, 1 << 20, 128, false, memory),
+                        new HttpOptions(
+                                true, Set.of(), Set.of(), false, 1 << 20, 128, false, memory),
                         () -> false,
                         List.of(),
                         pool::add);

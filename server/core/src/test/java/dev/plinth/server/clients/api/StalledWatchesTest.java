@@ -84,7 +84,8 @@ final class StalledWatchesTest {
                 WatchCreateRequest.newBuilder()
                         .setKey(key)
                         .setStartRevision(around.store.currentRevision());
-        call.start(handler, WatchRequest.newBuilder().setCreateRequest(create).build().toByteArray());
+        call.start(
+                handler, WatchRequest.newBuilder().setCreateRequest(create).build().toByteArray());
         finishAll();
         return call;
     }

@@ -98,7 +98,8 @@ class WatchPreviousPairsTest {
 
         void assertHasPreviousValues(int count) {
             assertThat(events().stream().map(event -> event.getKv().getKey().toStringUtf8()))
-                    .containsExactlyElementsOf(IntStream.range(0, count).mapToObj(i -> key(i)).toList());
+                    .containsExactlyElementsOf(
+                            IntStream.range(0, count).mapToObj(i -> key(i)).toList());
             assertThat(events().stream().map(event -> event.getPrevKv().getValue().size()))
                     .containsOnly(VALUE_BYTES);
         }
@@ -201,7 +202,8 @@ class WatchPreviousPairsTest {
     @Test
     void watchersWaitUntilOthersHaveReadTheirResponses() {
         var _ = put(6, VALUE_BYTES);
-        List<Stream> all = List.of(new Stream(create()), new Stream(create()), new Stream(create()));
+        List<Stream> all =
+                List.of(new Stream(create()), new Stream(create()), new Stream(create()));
         all.forEach(stream -> stream.stalls = true);
         deleteAll();
         finishAll();

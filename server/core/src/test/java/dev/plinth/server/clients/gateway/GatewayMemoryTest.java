@@ -108,7 +108,9 @@ final class GatewayMemoryTest {
     @Test
     void documentIsChargedUntilItOrItsCallEnds() {
         Stream stream = new Stream(128).send("{}").send(UNFINISHED);
-        stream.served.getFirst().sendMessage(EncodedResponse.of(WatchResponse.getDefaultInstance()));
+        stream.served
+                .getFirst()
+                .sendMessage(EncodedResponse.of(WatchResponse.getDefaultInstance()));
         stream.runLoop();
         assertThat(charged()).isGreaterThan(UNFINISHED.length());
         stream.send("\"}");

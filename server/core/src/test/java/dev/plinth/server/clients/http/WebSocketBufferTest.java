@@ -87,7 +87,8 @@ final class WebSocketBufferTest {
 
     /** Sends the head of a masked text frame. */
     private void beginFrame() {
-        channel.writeInbound(Unpooled.buffer().writeShort(0x81ff).writeLong(FRAME_BYTES).writeInt(0));
+        channel.writeInbound(
+                Unpooled.buffer().writeShort(0x81ff).writeLong(FRAME_BYTES).writeInt(0));
     }
 
     private void send(int bytes) {
