@@ -1,4 +1,4 @@
-package dev.plinth.server.clients.api;
+package dev.plinth.server.clients.concurrency;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -15,12 +15,17 @@ import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3electionpb.LeaderRequest;
 import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.api.v3lockpb.LockRequest;
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.StoreOptions;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.BackendOptions;
+import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.mvcc.lease.LessorOptions;
+import dev.plinth.pagestore.Database;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.SimpleHandler;
-import dev.plinth.server.clients.concurrency.ConcurrencyServices;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.local.LocalServices;
@@ -30,10 +35,17 @@ import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.rpc.ServedMethod;
 import dev.plinth.server.shared.memory.Allowance;
 import dev.plinth.server.shared.memory.MemoryShare;
+import dev.plinth.server.state.apply.AlarmStore;
+import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.auth.Passwords;
+import dev.plinth.server.state.auth.SimpleTokens;
 import dev.plinth.server.testing.QuietLog;
+import dev.plinth.server.testing.TestClock;
+import dev.plinth.walio.io.LinuxDisk;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
@@ -54,18 +66,32 @@ final class ChargedContendersTest {
     private final MemoryShare share = new MemoryShare();
     private final Allowance calls = share.of(MemoryShare.Kind.CALLS).outOf(() -> ROOM_BYTES);
     private final List<Long> charges = new ArrayList<>();
-    private ServiceSurroundings around;
+    private Backend backend;
+    private KeyValueStore store;
+    private TenantMemory tenant;
     private boolean isKeyNew = true;
     private boolean isWithdrawn;
 
     @BeforeEach
     void open(@TempDir Path folder) {
-        around = new ServiceSurroundings(folder, memory, Runnable::run);
+        var options = Backend.databaseOptions().withInitialMapBytes(1 << 20).withPopulate(false);
+        Database file = Database.openWithChecksums(new LinuxDisk(), folder.resolve("db"), options);
+        backend = Backend.open(file, BackendOptions.DEFAULT);
+        Lessor lessor = Lessor.recover(backend, LessorOptions.DEFAULT);
+        store = KeyValueStore.open(backend, lessor, StoreOptions.DEFAULT);
+        SecureRandom random = new SecureRandom();
+        AuthStore auth =
+                new AuthStore(
+                        backend,
+                        new SimpleTokens(Long.MAX_VALUE, TestClock.STOPPED, random),
+                        new Passwords(4, random, Runnable::run));
+        tenant = new TenantMemory(auth, new AlarmStore(backend), store.quotas(), share);
     }
 
     @AfterEach
     void close() {
-        around.close();
+        store.close();
+        backend.close();
     }
 
     private static RangeResponse leader() {
@@ -116,16 +142,15 @@ final class ChargedContendersTest {
         return new MethodTable(methods, _ -> Meter.NONE, 4 * ROOM_BYTES);
     }
 
+    @SuppressWarnings("NullAway") // no deadline needs a timer
     private FakeCall call(MethodDescriptor<?, ?> method, Message request) {
-        MemberState state = around.context.state();
-        var tenant = new TenantMemory(state.auth(), state.alarms(), around.store.quotas(), share);
-        List<ServedMethod> store =
+        List<ServedMethod> methods =
                 List.of(
                         served(KVGrpc.getRangeMethod(), _ -> leader()),
                         served(KVGrpc.getTxnMethod(), this::txn),
                         served(KVGrpc.getDeleteRangeMethod(), _ -> delete()),
                         new ServedMethod(WatchGrpc.getWatchMethod(), this::watch));
-        LocalServices own = new LocalServices(table(store), around.timer);
+        LocalServices own = new LocalServices(table(methods), null);
         var services =
                 new ConcurrencyServices(own, Runnable::run, memory, tenant, QuietLog.create());
         FakeCall call = new FakeCall(method);
