@@ -1,4 +1,4 @@
-package dev.plinth.server.clients.api;
+package dev.plinth.server.clients.budget;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -7,14 +7,19 @@ import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.ReadView;
+import dev.plinth.mvcc.StoreOptions;
 import dev.plinth.mvcc.WriteView;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.lease.Lessor;
-import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.budget.StoreMemory;
+import dev.plinth.mvcc.lease.LessorOptions;
+import dev.plinth.pagestore.Database;
 import dev.plinth.server.shared.memory.MemoryPlan;
 import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.walio.io.LinuxDisk;
 import java.nio.file.Path;
 import java.util.Arrays;
 import org.junit.jupiter.api.AfterEach;
@@ -35,22 +40,27 @@ final class StoreMemoryTest {
                                     .setRequestDeleteRange(DeleteRangeRequest.getDefaultInstance()))
                     .build();
 
-    private ServiceSurroundings around;
+    private Backend backend;
+    private KeyValueStore store;
 
     @BeforeEach
     void open(@TempDir Path folder) {
-        around = new ServiceSurroundings(folder, MemoryBudget.unbounded(), Runnable::run);
+        var options = Backend.databaseOptions().withInitialMapBytes(1 << 20).withPopulate(false);
+        Database file = Database.openWithChecksums(new LinuxDisk(), folder.resolve("db"), options);
+        backend = Backend.open(file, BackendOptions.DEFAULT);
+        Lessor lessor = Lessor.recover(backend, LessorOptions.DEFAULT);
+        store = KeyValueStore.open(backend, lessor, StoreOptions.DEFAULT);
     }
 
     @AfterEach
     void close() {
-        around.close();
+        store.close();
+        backend.close();
     }
 
     @Test
     void fullIndexRefusesPutsButNotDeletes() throws RefusedException {
-        StoreMemory memory =
-                StoreMemory.of(around.store, PLAN, () -> 128 * MEBIBYTE, new MemoryShare());
+        StoreMemory memory = StoreMemory.of(store, PLAN, () -> 128 * MEBIBYTE, new MemoryShare());
         for (int i = 0; i < 7; i++) {
             put(i, (int) MEBIBYTE, 0);
         }
@@ -63,9 +73,9 @@ final class StoreMemoryTest {
         assertThat(memory.parts()).extracting(StoreMemory.Part::refusals).containsExactly(2L, 0L);
         memory.check(DELETE);
         memory.checkGrant();
-        StoreMemory.unbounded(around.store).check(PLAIN);
+        StoreMemory.unbounded(store).check(PLAIN);
 
-        var _ = around.store.compact(around.store.currentRevision());
+        var _ = store.compact(store.currentRevision());
         memory.check(PLAIN);
         put(8, 1, 0);
         assertThatThrownBy(() -> memory.check(PLAIN))
@@ -75,10 +85,9 @@ final class StoreMemoryTest {
 
     @Test
     void nodesThatOnlyWaitForAReaderDoNotFillTheIndex() throws RefusedException {
-        StoreMemory memory =
-                StoreMemory.of(around.store, PLAN, () -> 128 * MEBIBYTE, new MemoryShare());
-        try (ReadView _ = around.store.read()) {
-            for (int i = 0; around.store.indexMemoryBytes() < 10 * MEBIBYTE; i++) {
+        StoreMemory memory = StoreMemory.of(store, PLAN, () -> 128 * MEBIBYTE, new MemoryShare());
+        try (ReadView _ = store.read()) {
+            for (int i = 0; store.indexMemoryBytes() < 10 * MEBIBYTE; i++) {
                 put(i, 100, 0);
             }
             memory.check(PLAIN);
@@ -90,11 +99,11 @@ final class StoreMemoryTest {
     void fullLeasesRefuseOnlyWhatAddsToThemUntilOneEnds() throws RefusedException {
         StoreMemory memory =
                 StoreMemory.of(
-                        around.store,
+                        store,
                         new MemoryPlan(30_000),
                         () -> 128 * MEBIBYTE,
                         new MemoryShare());
-        Lessor lessor = around.store.lessor();
+        Lessor lessor = store.lessor();
         lessor.grant(LEASE, 100, 0);
         for (int again = 0; again < 3; again++) {
             put(0, 5000, LEASE);
@@ -116,7 +125,7 @@ final class StoreMemoryTest {
     private void put(int number, int keyBytes, long lease) {
         byte[] key = new byte[keyBytes];
         Arrays.fill(key, (byte) number);
-        try (WriteView view = around.store.write()) {
+        try (WriteView view = store.write()) {
             view.put(key, new byte[0], lease);
             view.end();
         }

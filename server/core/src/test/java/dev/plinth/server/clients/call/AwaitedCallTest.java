@@ -1,10 +1,8 @@
-package dev.plinth.server.clients.api;
+package dev.plinth.server.clients.call;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.KVGrpc;
-import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.UnaryCall;
 import io.grpc.Status;
 import org.junit.jupiter.api.Test;
 
