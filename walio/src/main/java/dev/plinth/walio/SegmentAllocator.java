@@ -688,12 +688,8 @@ final class SegmentAllocator implements AutoCloseable {
 
     /** Call this before each purge, even if it finds nothing. */
     void beginPurge() throws IOException {
-        spares.beginPurge(isOutOfSpace() || !hasSpaceForSpares());
+        spares.beginPurge(isOutOfSpace() ? 0 : freeBytes() / options.segmentBytes());
         sparesChanged(false);
-    }
-
-    private boolean hasSpaceForSpares() throws IOException {
-        return freeBytes() >= SpareSegments.FREE_SEGMENTS_MIN * options.segmentBytes();
     }
 
     private long freeBytes() throws IOException {

@@ -29,8 +29,8 @@ final class SpareSegments {
      */
     static final int FILES_MAX = 64;
 
-    /** With less free space than so many segments, the space matters more than a pause. */
-    static final int FREE_SEGMENTS_MIN = 2 * KEPT_MAX;
+    /** The limit while the disk has no room for {@link #FILES_MAX} further segments. */
+    static final int FEW_FILES_MAX = 2 * KEPT_MAX;
 
     static final long STEP_BYTES = 256 << 10;
 
@@ -56,12 +56,17 @@ final class SpareSegments {
     /**
      * Gives up all but one of the files that the log has not needed since the last purge.
      *
-     * @param isSpaceShort whether to delete them at once, and to accept no more than one
+     * @param freeSegments how many segments still fit on the disk. If they are few, the space
+     *     matters more than a pause, and files are deleted at once
      */
-    void beginPurge(boolean isSpaceShort) throws IOException {
+    void beginPurge(long freeSegments) throws IOException {
         synchronized (this) {
             kept = 1;
-            filesMax = isSpaceShort ? 1 : FILES_MAX;
+            if (freeSegments >= FILES_MAX) {
+                filesMax = FILES_MAX;
+            } else {
+                filesMax = freeSegments >= FEW_FILES_MAX ? FEW_FILES_MAX : 1;
+            }
         }
         deleteExcess();
     }

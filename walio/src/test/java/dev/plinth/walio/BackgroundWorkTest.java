@@ -272,6 +272,17 @@ class BackgroundWorkTest {
         }
     }
 
+    /** The server refuses writes long before the disk is full. */
+    @Test
+    void aDiskWithLittleRoomKeepsFewSpareFiles() throws IOException {
+        try (SegmentAllocator allocator = allocator()) {
+            addSpares(allocator, 12);
+            disk.faults().capacity(bytesOnDisk() + 32L * SEGMENT_BYTES);
+            allocator.beginPurge();
+            assertThat(disk.list(WAL)).hasSize(SpareSegments.FEW_FILES_MAX);
+        }
+    }
+
     /** That is what people do when a disk is full. */
     @Test
     void spareFilesMayBeDeletedByHand() throws IOException {
