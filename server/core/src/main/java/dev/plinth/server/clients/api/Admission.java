@@ -7,6 +7,7 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.budget.StoreMemory;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
@@ -88,8 +89,11 @@ final class Admission {
     /** Responses whose size is not estimated could at worst take such a part of the budget. */
     private static final int UNESTIMATED_BUDGET_PARTS = 4;
 
-    /** A response may exceed its reservation by so many pairs of the largest size. */
+    /** A response of the main store may exceed its reservation by so many of the largest pairs. */
     private static final int UNRESERVED_PAIRS = 2;
+
+    /** One of a keyspace may exceed it by this much, which the charge for its call covers. */
+    private static final int UNRESERVED_TENANT_BYTES = 4 << 10;
 
     /** Requests that wait for a limit may hold such a part of the budget. */
     private static final int DELAYED_BUDGET_PARTS = 8;
@@ -102,6 +106,7 @@ final class Admission {
     private final Executor pool;
     private final int txnOperationsMax;
     private final int pairBytes;
+    private final boolean isKeyspace;
     private final CallGuard guard;
     private final SpaceCheck space;
     private final RequestValidator validator;
@@ -138,7 +143,6 @@ final class Admission {
         this.validator = new RequestValidator(txnOperationsMax);
         this.callers = callers;
         this.rights = new RequestRights(auth, store.lessor());
-        this.sizes = new ResponseSizes(store.watchHub()::isWatched, memory.limitBytes());
         this.rangeGate = new RangeGate(context.state(), rights, reads.executor());
         this.namespaces = new NamespaceCheck(store.quotas());
         this.proposer = proposer;
@@ -149,9 +153,15 @@ final class Admission {
                 Math.max(
                         context.limits().requestBytesMax(),
                         ServiceLimits.DEFAULT.requestBytesMax());
+        this.isKeyspace = storeMemory.tenant() != null;
+        this.sizes =
+                new ResponseSizes(
+                        store.watchHub()::isWatched,
+                        memory.limitBytes(),
+                        isKeyspace ? pairBytes : 0);
         long pairs = memory.limitBytes() / UNESTIMATED_BUDGET_PARTS / pairBytes;
         // Such a part for each keyspace would exceed the heap, so they estimate all responses.
-        int permits = storeMemory.tenant() == null ? Math.clamp(pairs, 0, Integer.MAX_VALUE) : 0;
+        int permits = isKeyspace ? 0 : Math.clamp(pairs, 0, Integer.MAX_VALUE);
         this.unestimated = new Semaphore(permits);
         this.endUnestimated = unestimated::release;
     }
@@ -401,7 +411,7 @@ final class Admission {
                 && !(call.isClientBehind() && call.putOff(() -> repeat(Step.TURN, call)));
     }
 
-    private boolean reserveResponse(KvCall call) {
+    private boolean reserveResponse(KvCall call) throws RefusedException {
         if (!memory.isBounded()) {
             return true;
         }
@@ -409,7 +419,7 @@ final class Admission {
             call.whenEnded(endUnestimated);
             return true;
         }
-        if (!call.isCaughtUp && mayKeepTooMuch(call)) {
+        if (!isKeyspace && !call.isCaughtUp && mayKeepTooMuch(call)) {
             call.isCaughtUp = true;
             member.readBarrier(new CallBarrier(call, () -> repeat(Step.TURN, call)));
             return false;
@@ -421,8 +431,43 @@ final class Admission {
                         case DeleteRangeRequest delete -> sizes.responseBytes(delete, view);
                         default -> sizes.responseBytes((TxnRequest) call.message(), view);
                     };
-            return call.reserve(bytes, () -> repeat(Step.TURN, call));
+            int kept = isKeyspace ? keptValues(call) : 0;
+            return kept > 0
+                    ? reserveWithKept(call, bytes, kept)
+                    : call.reserve(bytes, () -> repeat(Step.TURN, call));
         }
+    }
+
+    private static int keptValues(KvCall call) {
+        return switch (call.message()) {
+            case PutRequest put -> put.getIgnoreValue() ? 1 : 0;
+            case TxnRequest txn -> ResponseSizes.keptValues(txn);
+            default -> 0;
+        };
+    }
+
+    /** A tenant could enlarge the values before the entry is applied, so each counts in full. */
+    private boolean reserveWithKept(KvCall call, long responseBytes, int kept)
+            throws RefusedException {
+        long eachBytes = (long) ResponseSizes.KEPT_COPIES * pairBytes;
+        call.keptBytes = kept * eachBytes;
+        long bytes = call.keptBytes + responseBytes;
+        // Beside many busy keyspaces, a share may be too small even for one value.
+        if (kept == 1 && eachBytes > memory.largestBytes() && call.tryOverdraw(bytes)) {
+            return true;
+        }
+        Reservation.checkAttainable(
+                memory,
+                bytes,
+                largest ->
+                        "in a keyspace, each of its "
+                                + kept
+                                + " puts with ignore_value counts as "
+                                + eachBytes
+                                + " bytes, because the value may grow, so at most "
+                                + largest / eachBytes
+                                + " fit; send fewer, or send the values");
+        return call.reserve(bytes, () -> repeat(Step.TURN, call));
     }
 
     /**
@@ -437,9 +482,14 @@ final class Admission {
         return bytesMax > memory.limitBytes() / UNESTIMATED_BUDGET_PARTS;
     }
 
-    /** Other writes may have outdated the estimate. A few pairs more need no further memory. */
+    /**
+     * Other writes may have outdated the estimate. In the main store, a few pairs more need no
+     * further memory. A tenant could have those in thousands of calls at once.
+     */
     boolean mayReturn(KvCall call, long bytes) {
-        return call.tryReserve(bytes - (long) UNRESERVED_PAIRS * pairBytes);
+        return isKeyspace
+                ? call.tryOverdraw(call.keptBytes + bytes - UNRESERVED_TENANT_BYTES)
+                : call.tryReserve(bytes - (long) UNRESERVED_PAIRS * pairBytes);
     }
 
     private boolean identify(KvCall call) throws RefusedException {

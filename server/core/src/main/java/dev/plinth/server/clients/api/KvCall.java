@@ -67,6 +67,9 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest {
     boolean hasBegunToRead;
     boolean isLongRead;
 
+    /** In a keyspace, the part of the reservation that is for kept values, not for the response. */
+    long keptBytes;
+
     /** Null until it is needed, and if calls are not scheduled. */
     @Nullable Party party;
 

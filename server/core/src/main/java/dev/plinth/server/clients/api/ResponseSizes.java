@@ -35,7 +35,7 @@ final class ResponseSizes {
     private static final int USUAL_COPIED_BYTES = 64;
 
     /** A value that a put keeps is copied into the write buffer, and then into pages or events. */
-    private static final int KEPT_COPIES = 2;
+    static final int KEPT_COPIES = 2;
 
     /**
      * What a deletion needs per key, beside the key's bytes. Only a quarter is on the heap. The
@@ -53,11 +53,18 @@ final class ResponseSizes {
 
     private final Predicate<byte[]> isWatched;
     private final long budgetBytes;
+    private final int prepaidBytes;
+
+    ResponseSizes(Predicate<byte[]> isWatched, long budgetBytes) {
+        this(isWatched, budgetBytes, 0);
+    }
 
     /**
      * @param budgetBytes a write that needs more is refused, so it is not measured to its end
+     * @param prepaidBytes so much of each kept value is left out, because the caller charges it
      */
-    ResponseSizes(Predicate<byte[]> isWatched, long budgetBytes) {
+    ResponseSizes(Predicate<byte[]> isWatched, long budgetBytes, int prepaidBytes) {
+        this.prepaidBytes = prepaidBytes;
         this.isWatched = isWatched;
         this.budgetBytes = budgetBytes;
     }
@@ -152,10 +159,12 @@ final class ResponseSizes {
 
     /** Includes a value that the put keeps, because applying it writes that value again. */
     long responseBytes(PutRequest request, ReadView view) {
-        int copies = (request.getPrevKv() ? 1 : 0) + (request.getIgnoreValue() ? KEPT_COPIES : 0);
-        return copies == 0
-                ? 0
-                : copies * responseBytes(RangeQuery.ofKey(request.getKey().toByteArray()), view);
+        if (!request.getPrevKv() && !request.getIgnoreValue()) {
+            return 0;
+        }
+        long stored = responseBytes(RangeQuery.ofKey(request.getKey().toByteArray()), view);
+        return (request.getPrevKv() ? stored : 0)
+                + (request.getIgnoreValue() ? KEPT_COPIES * Math.max(0, stored - prepaidBytes) : 0);
     }
 
     /** The most puts with {@code ignore_value} that a transaction can carry out. */

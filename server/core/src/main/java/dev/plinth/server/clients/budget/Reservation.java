@@ -2,11 +2,13 @@ package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.shared.memory.MemoryPool;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLongFieldUpdater;
 import java.util.function.Consumer;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,11 +18,21 @@ import org.jspecify.annotations.Nullable;
 public sealed class Reservation implements AutoCloseable permits ArrivingRequest {
     private static final AtomicLongFieldUpdater<Reservation> HELD =
             AtomicLongFieldUpdater.newUpdater(Reservation.class, "held");
+    private static final AtomicLongFieldUpdater<Reservation> OVERDRAWN =
+            AtomicLongFieldUpdater.newUpdater(Reservation.class, "overdrawn");
     private static final long CLOSED = -1;
+
+    /**
+     * An overdraft counts among the bytes that no reservation covers, whose limit is divided
+     * between all stores. That limit is meant for network buffers. With this weight, all overdrafts
+     * of the process take less than a quarter of the budget from the heap.
+     */
+    private static final int OVERDRAFT_WEIGHT = 3;
 
     final MemoryBudget memory;
     private final Use use;
     private volatile long held;
+    private volatile long overdrawn;
     private volatile @Nullable Wait latestWait;
 
     public Reservation(MemoryBudget memory, Use use) {
@@ -58,13 +70,64 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
+     * Like {@link #tryGrowTo}, but what the pool lacks may be overdrawn until this is closed. So
+     * slow receivers of other responses do not make it fail.
+     */
+    public boolean tryOverdrawTo(long bytes) {
+        if (tryGrowTo(bytes)) {
+            overdraw(0);
+            return true;
+        }
+        long lacking = bytes - Math.max(held, 0);
+        if (lacking <= overdrawn) {
+            return true;
+        }
+        if (!memory.fitsUnreserved(OVERDRAFT_WEIGHT * (lacking - overdrawn))) {
+            memory.share().of(Kind.UNRESERVED).fellShort();
+            return false;
+        }
+        overdraw(lacking);
+        if (held == CLOSED) {
+            overdraw(0);
+        }
+        return true;
+    }
+
+    private void overdraw(long bytes) {
+        if (bytes != overdrawn) {
+            long more = bytes - OVERDRAWN.getAndSet(this, bytes);
+            var _ = memory.chargeUnreserved(OVERDRAFT_WEIGHT * more);
+            // The metrics show the true size, under its true use.
+            memory.count(Use.REQUESTS, -OVERDRAFT_WEIGHT * more);
+            memory.count(use, more);
+        }
+    }
+
+    /**
+     * Refuses a response's amount that no wait could bring, with a remedy of the caller's.
+     *
+     * @param remedy gets the most bytes that a call can have
+     */
+    public static void checkAttainable(MemoryBudget memory, long bytes, LongFunction<String> remedy)
+            throws RefusedException {
+        long largest = memory.attainableBytes();
+        if (bytes > largest) {
+            throw memory.refusal(Use.READS, bytes, tooMuch(largest, remedy.apply(largest)));
+        }
+    }
+
+    private static String tooMuch(long largestBytes, String remedy) {
+        return "but a call gets at most " + largestBytes + "; " + remedy;
+    }
+
+    /**
      * Waits for an amount that {@link #tryHold} did not get. One of the callbacks runs, possibly
      * within this call, unless this is closed first. They must not take long.
      */
     public void await(long bytes, Runnable granted, Consumer<RefusedException> refused) {
         long largest = memory.attainableBytes();
         if (bytes > largest) {
-            String why = "but a call gets at most " + largest + "; ask for less at a time";
+            String why = tooMuch(largest, "ask for less at a time");
             refused.accept(memory.refusal(use, bytes, why));
             return;
         }
@@ -126,6 +189,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     @Override
     public void close() {
         give(HELD.getAndSet(this, CLOSED));
+        overdraw(0);
         Wait wait = latestWait;
         if (wait != null) {
             memory.poolOf(use).cancel(wait);

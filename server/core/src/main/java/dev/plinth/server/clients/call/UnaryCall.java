@@ -213,6 +213,11 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         return bytes <= 0 || responseMemory().tryGrowTo(bytes);
     }
 
+    /** The same, beyond the budget if necessary; see {@link Reservation#tryOverdrawTo}. */
+    public boolean tryOverdraw(long bytes) {
+        return bytes <= 0 || responseMemory().tryOverdrawTo(bytes);
+    }
+
     private Reservation responseMemory() {
         Reservation own = responseMemory;
         if (own == null) {

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * apply thread.
  */
 final class ResponseRoom {
-    /** Smaller responses are built without asking. */
-    private static final int UNASKED_BYTES = 1 << 20;
+    /** Smaller responses are built without asking. They take less than their calls do. */
+    private static final int UNASKED_BYTES = 4 << 10;
 
     private final LongPredicate mayReturn;
     private long bytes;

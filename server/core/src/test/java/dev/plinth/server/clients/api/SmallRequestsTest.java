@@ -2,8 +2,10 @@ package dev.plinth.server.clients.api;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.fail;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
@@ -16,11 +18,13 @@ import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.Reservation;
+import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.replication.proposals.WaitRegistry;
 import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.state.apply.Applier;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.auth.AuthApplier;
@@ -28,16 +32,20 @@ import io.grpc.Status;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Small writes that need much memory when they are applied. */
 final class SmallRequestsTest {
     private static final int VALUE_BYTES = 512 << 10;
+    private static final int LARGE_BYTES = 1400 << 10;
     private static final String TOO_MUCH = "a call gets at most";
 
     private final MemoryBudget memory = new MemoryBudget(12 << 20);
@@ -113,9 +121,38 @@ final class SmallRequestsTest {
         }
     }
 
-    @SuppressWarnings("NullAway") // these entries do not concern the cluster
+    private void becomeKeyspace() {
+        var state = around.context.state();
+        state.memory()
+                .limitTenant(
+                        new TenantMemory(
+                                state.auth(), state.alarms(), around.store.quotas(), callShare()));
+    }
+
+    private static MemoryShare callShare() {
+        MemoryShare share = new MemoryShare();
+        share.of(MemoryShare.Kind.CALLS).outOf(() -> Integer.MAX_VALUE);
+        return share;
+    }
+
+    /** Kubernetes' update of an object, with a compare that fails. */
+    private static TxnRequest.Builder outdatedUpdate() {
+        return TxnRequest.newBuilder()
+                .addCompare(
+                        Compare.newBuilder()
+                                .setKey(key(0))
+                                .setTarget(Compare.CompareTarget.MOD)
+                                .setModRevision(1))
+                .addSuccess(put("k0", 1))
+                .addFailure(RequestOp.newBuilder().setRequestRange(range("k0", "")));
+    }
+
     private void applyProposal() {
-        Proposal proposal = around.member.proposals.getFirst();
+        apply(around.member.proposals.getFirst());
+    }
+
+    @SuppressWarnings("NullAway") // these entries do not concern the cluster
+    private void apply(Proposal proposal) {
         WaitRegistry waiters = new WaitRegistry();
         waiters.register(proposal, 0, 1);
         var state = around.context.state();
@@ -287,5 +324,85 @@ final class SmallRequestsTest {
         applyProposal();
 
         assertThat(call.end().isOk()).isTrue();
+    }
+
+    @Test
+    void keyspaceRefusesKeptValuesThatCouldGrowBeyondTheBudget() {
+        becomeKeyspace();
+        store(30, 1);
+        FakeCall call = call(TxnRequest.newBuilder().addSuccess(nested(keepAll(30))));
+
+        assertThat(around.member.proposals).isEmpty();
+        assertThat(call.end().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+        assertThat(call.end().getDescription()).contains("30 puts with ignore_value", "at most 4 ");
+    }
+
+    @Test
+    void keyspaceKeepsAsManyValuesAsItsRefusalSaysWithoutABarrier() {
+        becomeKeyspace();
+        store(4, LARGE_BYTES);
+        around.member.catchUp = () -> fail("no barrier is needed");
+        FakeCall call = call(keepAll(4));
+        applyProposal();
+
+        assertThat(call.end().isOk()).isTrue();
+    }
+
+    @Test
+    void keyspaceKeepsOneValueWhileOtherStoresLeaveItLittle() {
+        becomeKeyspace();
+        store(1, 1);
+        memory.share().of(MemoryShare.Kind.REQUESTS).outOf(() -> 1 << 20);
+        memory.share().of(MemoryShare.Kind.UNRESERVED).outOf(() -> 16 << 20);
+        FakeCall call = around.call(KVGrpc.getPutMethod(), Headers.NONE, keep(0));
+        applyProposal();
+
+        assertThat(call.end().isOk()).isTrue();
+    }
+
+    @Test
+    void responseInAKeyspaceDoesNotUseTheMemoryOfKeptValues() {
+        becomeKeyspace();
+        store(1, 1);
+        call(keepAll(1).addSuccess(0, RequestOp.newBuilder().setRequestRange(range("k0", ""))));
+        long before = memory.chargedBytes(Use.READS);
+        store(1, LARGE_BYTES);
+        applyProposal();
+
+        assertThat(memory.chargedBytes(Use.READS) - before).isGreaterThan(LARGE_BYTES - 8192);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {200 << 10, LARGE_BYTES})
+    void unreadResponsesThatHaveGrownStayNearTheBudgetOfAKeyspace(int valueBytes) {
+        becomeKeyspace();
+        store(1, 1);
+        List<FakeCall> calls = Stream.generate(() -> call(outdatedUpdate())).limit(100).toList();
+        store(1, valueBytes);
+        around.member.proposals.forEach(this::apply);
+
+        long unreadBytes = calls.stream().filter(call -> call.end().isOk()).count() * valueBytes;
+        assertThat(unreadBytes).isBetween(memory.limitBytes() / 2, memory.limitBytes() * 5 / 4);
+
+        calls.forEach(call -> call.listener.ended());
+        assertThat(memory.chargedBytes(Use.READS)).isZero();
+        assertThat(memory.share().of(MemoryShare.Kind.UNRESERVED).usedBytes()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void failedUpdateReturnsAGrownValueWhileListsHoldAllMemory(boolean isKeyspace) {
+        if (isKeyspace) {
+            becomeKeyspace();
+        }
+        store(1, 1);
+        FakeCall call = call(outdatedUpdate());
+        try (Reservation lists = new Reservation(memory, Use.READS)) {
+            assertThat(lists.tryHold(memory.largestBytes())).isTrue();
+            store(1, LARGE_BYTES);
+            applyProposal();
+
+            assertThat(call.end().isOk()).isTrue();
+        }
     }
 }
