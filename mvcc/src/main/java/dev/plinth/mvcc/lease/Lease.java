@@ -27,6 +27,9 @@ final class Lease {
     /** When the lease expires; {@link #NEVER} on members that are not primary. */
     volatile long expiryNanos = NEVER;
 
+    /** Whether this primary has asked for the revocation, which nothing can take back. */
+    boolean isReportedExpired;
+
     final Set<ByteKey> keys = new HashSet<>();
 
     /** The number of {@link #keys}. */

@@ -418,7 +418,8 @@ public final class Lessor {
             throw Reason.NOT_PRIMARY_LESSOR.exception();
         }
         Lease lease = require(id);
-        if (lease.isExpired(nowNanos)) {
+        // The caller's time may be older than that of a round which got the lock first.
+        if (lease.isReportedExpired || lease.isExpired(nowNanos)) {
             lease.waiters.add(settled);
             return new Renewal.Expired();
         }
@@ -610,6 +611,7 @@ public final class Lessor {
             primaryTerm = term;
             otherRenewsUntilNanos = Lease.later(nowNanos, extendNanos);
             for (Lease lease : leases.values()) {
+                lease.isReportedExpired = false;
                 lease.refresh(nowNanos, extendNanos);
                 expiries.set(lease.id, lease.expiryNanos);
                 scheduleCheckpoint(lease, nowNanos);
@@ -707,6 +709,7 @@ public final class Lessor {
         List<Runnable> told = new ArrayList<>();
         for (Lease lease : leases.values()) {
             lease.expiryNanos = Lease.NEVER;
+            lease.isReportedExpired = false;
             lease.checkpointAskedNanos = Lease.NEVER;
             told.addAll(lease.waiters);
             lease.waiters = new ArrayList<>(0);
@@ -761,6 +764,10 @@ public final class Lessor {
         while (expiries.earliestTime() <= nowNanos && expired.size() < options.revokesPerRound()) {
             long id = expiries.earliestId();
             expired.add(id);
+            Lease lease = leases.get(id);
+            if (lease != null) {
+                lease.isReportedExpired = true;
+            }
             // We report the lease again if it is not revoked by then. The time must be after now,
             // or this loop would find the lease again.
             expiries.set(id, Lease.later(nowNanos, Math.max(1, options.expiredRetryNanos())));

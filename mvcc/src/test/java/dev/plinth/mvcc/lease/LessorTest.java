@@ -174,6 +174,21 @@ class LessorTest {
         }
     }
 
+    /** The renewal reads the clock, and then waits for the lock longer than the round does. */
+    @Test
+    void reportedLeaseIsNotRenewedUntilTheNextTerm() {
+        try (TestMember member = member(LessorOptions.DEFAULT)) {
+            Lessor lessor = member.lessor();
+            grant(member, 1, 10, 0);
+            lessor.promote(1, 0, 0);
+            assertThat(lessor.round(10 * SECOND).expired()).containsExactly(1L);
+            assertThat(lessor.renew(1, 9 * SECOND, () -> {})).isEqualTo(new Renewal.Expired());
+            lessor.demote(1);
+            lessor.promote(2, 0, 11 * SECOND);
+            assertThat(lessor.renew(1, 12 * SECOND, () -> {})).isEqualTo(new Renewal.Renewed(10));
+        }
+    }
+
     /** One client may renew at the new leader, and another one just after it at the old leader. */
     @Test
     void aRenewalLeavesTimeForThoseOfTheLeaderBefore() {
