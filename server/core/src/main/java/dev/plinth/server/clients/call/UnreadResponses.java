@@ -18,12 +18,12 @@ import org.jspecify.annotations.Nullable;
  * because the messages that open the window also arrive there. So if the unread responses take too
  * much memory, further calls wait before they create theirs.
  *
- * <p>The long parts of watch streams count and wait in the same way.
+ * <p>The long parts of watch streams wait in the same way, but only for each other. A proxy leaves
+ * the streams of slow clients unread, on a connection that also carries everyone's calls.
  *
- * <p>A waiting call continues when another call on the connection ends, or a part is read. There
- * always is another one: one with an unread response, or one that was just woken. Counting a
- * response takes a lock twice; a call with a short response only costs a volatile read.
- * Thread-safe.
+ * <p>A waiting call continues when another call on the connection ends. There always is another
+ * one: one with an unread response, or one that was just woken. Counting a response takes a lock
+ * twice; a call with a short response only costs a volatile read. Thread-safe.
  */
 public final class UnreadResponses {
 
@@ -46,6 +46,8 @@ public final class UnreadResponses {
 
     /** Written with the lock held. */
     private volatile long bytes;
+
+    private long unreadPartBytes;
 
     UnreadResponses() {
         this(MemoryPlan.ofProcess().unreadBytes());
@@ -94,33 +96,33 @@ public final class UnreadResponses {
     }
 
     /**
-     * Counts a part of a watch stream, unless too much is unread.
+     * Counts a part of a watch stream, unless too much of other parts is unread.
      *
      * @param othersMax a second limit for what is unread already
      * @param retry after a refusal, runs once when something has been read; must not take long
      */
     public synchronized boolean tryAddPart(long partBytes, long othersMax, Runnable retry) {
-        if (isFull() || bytes > othersMax) {
+        if (unreadPartBytes >= bytesMax || unreadPartBytes > othersMax) {
             waitingStreams.add(retry);
             return false;
         }
-        bytes += partBytes;
+        unreadPartBytes += partBytes;
         return true;
     }
 
-    /** Stops counting a part, or waiting for it if the size is 0. May continue other calls. */
+    /** Stops counting a part, or waiting for it if the size is 0. May wake other streams. */
     public void removePart(long partBytes, Runnable retry) {
         synchronized (this) {
             waitingStreams.remove(retry);
-            bytes -= partBytes;
+            unreadPartBytes -= partBytes;
         }
         if (partBytes > 0) {
-            wakeOthers();
+            takeWaitingStreams().forEach(Runnable::run);
         }
     }
 
     private synchronized List<Runnable> takeWaitingStreams() {
-        if (waitingStreams.isEmpty() || isFull()) {
+        if (waitingStreams.isEmpty() || unreadPartBytes >= bytesMax) {
             return List.of();
         }
         List<Runnable> all = List.copyOf(waitingStreams);
@@ -129,7 +131,6 @@ public final class UnreadResponses {
     }
 
     private void wakeOthers() {
-        takeWaitingStreams().forEach(Runnable::run);
         for (int i = 0; i < WOKEN_AT_ONCE; i++) {
             Map.Entry<UnaryCall, Runnable> next = next();
             if (next == null) {

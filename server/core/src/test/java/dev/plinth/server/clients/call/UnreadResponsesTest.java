@@ -90,6 +90,26 @@ final class UnreadResponsesTest {
         assertThat(responses.isFull()).isFalse();
     }
 
+    /** A proxy leaves the streams of its slow clients unread, on a connection that all share. */
+    @Test
+    void unreadWatchPartsHoldUpOnlyOtherParts() {
+        AtomicLong retries = new AtomicLong();
+        assertThat(responses.tryAddPart(2 * RESPONSE_BYTES, Long.MAX_VALUE, () -> {})).isTrue();
+        assertThat(new Call().isPutOff()).isFalse();
+        assertThat(responses.tryAddPart(1, Long.MAX_VALUE, retries::incrementAndGet)).isFalse();
+        answered();
+        answered();
+        responses.removePart(2 * RESPONSE_BYTES, () -> {});
+        assertThat(retries).hasValue(1);
+    }
+
+    @Test
+    void unreadAnswersDoNotHoldUpWatchParts() {
+        answered();
+        answered();
+        assertThat(responses.tryAddPart(RESPONSE_BYTES, 0, () -> {})).isTrue();
+    }
+
     private Call answered() {
         Call call = new Call();
         call.answer();
