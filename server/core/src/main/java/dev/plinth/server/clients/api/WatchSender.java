@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * Turns the events of a {@link WatchOutbox} into responses, and sends them.
  *
  * <p>Previous pairs can be far larger than their events. If so, they are measured first and sent in
- * parts. Each part waits until its connection has few unread responses. Then it gets its memory
+ * parts. Each part waits until its connection has few unread parts. Then it gets its memory
  * before it is copied, and keeps it until the client has read it. A watcher whose part cannot get
  * that ends as compacted: clients know how to recover from this, while Go's client hides the reason
  * of any other cancellation.
@@ -35,6 +35,9 @@ import org.jspecify.annotations.Nullable;
 final class WatchSender {
     /** How much previous pairs may add to the shortest events without being measured. */
     private static final int UNMEASURED_BYTES = 64 << 10;
+
+    /** The same for the longest events, since each stream also makes a copy. */
+    private static final int UNMEASURED_BYTES_MAX = 4 << 20;
 
     /** A keyspace's budget can be smaller than the usual limit of a connection. */
     private static final int CONNECTION_BUDGET_PARTS = 4;
@@ -125,7 +128,7 @@ final class WatchSender {
         if (message.delivery().previousPairs) {
             // The events keep that much alive anyway, and all streams share it.
             long added = UnreadEvents.PREVIOUS_RATIO_MAX * events.encodedBytes();
-            int addedMax = Math.clamp(added, UNMEASURED_BYTES, Integer.MAX_VALUE);
+            int addedMax = Math.clamp(added, UNMEASURED_BYTES, UNMEASURED_BYTES_MAX);
             List<byte[]> encoded = events.encodedWithPrevious(store, addedMax);
             if (encoded == null) {
                 return partOf(message, 0);

@@ -187,6 +187,26 @@ class WatchPreviousPairsTest {
     }
 
     @Test
+    void longDeletionIsSentInPartsEvenIfItsPairsAreNoLongerThanItsEvents() {
+        int keys = 50;
+        for (int i = 0; i < keys; i++) {
+            try (WriteView view = around.store.write()) {
+                view.put((key(i) + "x".repeat(100_000)).getBytes(UTF_8), new byte[1], 0);
+                view.end();
+            }
+        }
+        Stream stream = new Stream(create().setFragment(true));
+        stream.stalls = true;
+        deleteAll();
+        finishAll();
+        assertThat(stream.responses.size()).isOne();
+
+        stream.stalls = false;
+        stream.read();
+        assertThat(stream.events().stream().filter(Event::hasPrevKv).count()).isEqualTo(keys);
+    }
+
+    @Test
     void historyIsDividedBetweenRevisions() {
         long first = put(MORE_THAN_FIT, VALUE_BYTES);
         var _ = put(MORE_THAN_FIT, 1);
