@@ -251,12 +251,12 @@ public final class MemoryBudget {
         return arriving;
     }
 
-    /** Has a timer call {@link #secondPassed}, only while a request arrives or waits. */
+    /** Has a timer call {@link #secondPassed}, only while something arrives or waits. */
     public void countSecondsOn(ScheduledExecutorService newTimer) {
         timer = newTimer;
     }
 
-    /** Call this after a request has begun to arrive or to wait. */
+    /** Call this after a request has begun to arrive or to wait, or a stream to wait. */
     void planSecond() {
         ScheduledExecutorService present = timer;
         if (present != null
@@ -275,7 +275,7 @@ public final class MemoryBudget {
             secondPassed();
         } finally {
             isSecondPlanned.set(false);
-            if (!arriving.isEmpty() || waitingCalls() > 0) {
+            if (!arriving.isEmpty() || waitingCalls() > 0 || !backlogWaiters.isEmpty()) {
                 planSecond();
             }
         }
@@ -291,6 +291,8 @@ public final class MemoryBudget {
         if (waitingCalls() > 0) {
             fellShort();
         }
+        // The limit may have grown without any release.
+        wakeBacklogWaiters();
     }
 
     /**
@@ -392,6 +394,10 @@ public final class MemoryBudget {
 
     public void releaseBacklog(Use use, long bytes) {
         chargeBacklog(use, -bytes);
+        wakeBacklogWaiters();
+    }
+
+    private void wakeBacklogWaiters() {
         if (!backlogWaiters.isEmpty() && isBacklogBelowHalf()) {
             for (Runnable waiter : backlogWaiters) {
                 if (backlogWaiters.remove(waiter)) {
@@ -412,6 +418,7 @@ public final class MemoryBudget {
             return true;
         }
         backlogWaiters.add(waiter);
+        planSecond();
         fellShort();
         // A release may have missed the waiter.
         return isBacklogBelowHalf();

@@ -9,6 +9,9 @@ import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 class MemoryBudgetTest {
@@ -89,6 +92,31 @@ class MemoryBudgetTest {
         leaseBytes = 0;
         memory.releaseWatcher(6 * MIB);
         assertThat(memory.largestBytes()).isEqualTo(plan.budgetBytes());
+    }
+
+    @Test
+    void streamIsWokenWhenTheBudgetHasGrownAgain() {
+        List<Runnable> planned = new ArrayList<>();
+        try (ScheduledThreadPoolExecutor timer =
+                new ScheduledThreadPoolExecutor(1) {
+                    @Override
+                    public ScheduledFuture<?> schedule(Runnable task, long delay, TimeUnit unit) {
+                        planned.add(task);
+                        return super.schedule(() -> {}, 0, unit);
+                    }
+                }) {
+            memory.countSecondsOn(timer);
+            memory.chargeBacklog(Use.WATCHES, 10 * MIB);
+            leaseBytes = 20 * MIB;
+            assertThat(memory.hasBacklogReserve(() -> told.add("woken"))).isFalse();
+            assertThat(planned).hasSize(1);
+            planned.removeFirst().run();
+            assertThat(told).isEmpty();
+            leaseBytes = 0;
+            planned.removeFirst().run();
+            assertThat(told).containsExactly("woken");
+            assertThat(planned).isEmpty();
+        }
     }
 
     @Test
