@@ -12,16 +12,23 @@ final class CallWindow {
         void admitted(CallWindow window);
     }
 
+    /** How many calls may step aside to find out whether the receiver answers others promptly. */
+    private static final int PROBES = 64;
+
     private final SequencedSet<Waiter> waiting = new LinkedHashSet<>();
+    private final int placesAside;
     private int free;
-    private int freeAside;
+    private int aside;
+
+    /** How many calls were answered before they were overdue. */
+    private long promptAnswers;
 
     /**
      * @param placesAside how many more calls may be in flight after {@link Place#stepAside}
      */
     CallWindow(int places, int placesAside) {
         this.free = places;
-        this.freeAside = placesAside;
+        this.placesAside = placesAside;
     }
 
     /** The place that a call has got, if it may give that up before it ends. */
@@ -29,17 +36,40 @@ final class CallWindow {
         // Guarded by the window.
         private boolean isAside;
         private boolean isLeft;
+        private boolean isOverdue;
+        private long promptAnswersSeen;
 
-        /** Lets the next call in, unless too many have done so. At most once. */
+        Place() {
+            synchronized (CallWindow.this) {
+                promptAnswersSeen = promptAnswers;
+            }
+        }
+
+        /**
+         * Lets the next call in, unless too many have done so. If no call was answered promptly
+         * since the last try, only a few may: more calls would not help a slow receiver.
+         */
         void stepAside() {
             synchronized (CallWindow.this) {
-                if (isLeft || freeAside == 0) {
+                boolean othersPass = promptAnswers != promptAnswersSeen;
+                promptAnswersSeen = promptAnswers;
+                isOverdue = true;
+                if (isLeft || isAside || aside == placesAside || (!othersPass && aside >= PROBES)) {
                     return;
                 }
-                freeAside--;
+                aside++;
                 isAside = true;
             }
             leave();
+        }
+
+        /** Call this if the receiver has answered. */
+        void answered() {
+            synchronized (CallWindow.this) {
+                if (!isOverdue) {
+                    promptAnswers++;
+                }
+            }
         }
 
         /** Call this instead of {@link #leave}. */
@@ -47,7 +77,7 @@ final class CallWindow {
             synchronized (CallWindow.this) {
                 isLeft = true;
                 if (isAside) {
-                    freeAside++;
+                    aside--;
                     return;
                 }
             }

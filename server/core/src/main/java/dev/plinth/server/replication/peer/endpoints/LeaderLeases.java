@@ -52,7 +52,8 @@ public final class LeaderLeases implements LeaseCalls {
 
     /**
      * The leader answers the renewal of an expired lease only once that is revoked. After this
-     * time, a renewal lets the next one in, so that a mass expiry does not end healthy leases.
+     * time, a renewal lets the next one in, so that a mass expiry does not end healthy leases. If
+     * it may not, it tries again at this interval.
      */
     private static final long OVERDUE_NANOS = 250_000_000L;
 
@@ -231,8 +232,11 @@ public final class LeaderLeases implements LeaseCalls {
                     kind.overdueMax == 0
                             ? null
                             : dialer.nextLoop()
-                                    .schedule(
-                                            place::stepAside, OVERDUE_NANOS, TimeUnit.NANOSECONDS);
+                                    .scheduleWithFixedDelay(
+                                            place::stepAside,
+                                            OVERDUE_NANOS,
+                                            OVERDUE_NANOS,
+                                            TimeUnit.NANOSECONDS);
             var _ =
                     http.post(
                                     target().url(),
@@ -247,6 +251,9 @@ public final class LeaderLeases implements LeaseCalls {
                             .whenComplete((response, _) -> {
                                 if (overdue != null) {
                                     overdue.cancel(false);
+                                }
+                                if (response != null) {
+                                    place.answered();
                                 }
                                 ended(place, response);
                             });
