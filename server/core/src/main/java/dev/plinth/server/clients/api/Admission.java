@@ -419,7 +419,7 @@ final class Admission {
             call.whenEnded(endUnestimated);
             return true;
         }
-        if (!isKeyspace && !call.isCaughtUp && mayKeepTooMuch(call)) {
+        if (!call.isCaughtUp && (isKeyspace ? deletesRange(call) : mayKeepTooMuch(call))) {
             call.isCaughtUp = true;
             member.readBarrier(new CallBarrier(call, () -> repeat(Step.TURN, call)));
             return false;
@@ -468,6 +468,18 @@ final class Admission {
                                 + largest / eachBytes
                                 + " fit; send fewer, or send the values");
         return call.reserve(bytes, () -> repeat(Step.TURN, call));
+    }
+
+    /**
+     * A member that is behind does not know all keys that a range delete will find. Their
+     * tombstones could take more than the heap that all keyspaces share.
+     */
+    private static boolean deletesRange(KvCall call) {
+        return switch (call.message()) {
+            case DeleteRangeRequest delete -> !delete.getRangeEnd().isEmpty();
+            case TxnRequest txn -> ResponseSizes.deletesRange(txn);
+            default -> false;
+        };
     }
 
     /**

@@ -184,6 +184,23 @@ final class ResponseSizes {
         return count;
     }
 
+    /** Whether any branch of a transaction deletes an interval. */
+    static boolean deletesRange(TxnRequest request) {
+        return deletesRange(request.getSuccessList()) || deletesRange(request.getFailureList());
+    }
+
+    private static boolean deletesRange(List<RequestOp> branch) {
+        for (int i = 0; i < branch.size(); i++) {
+            RequestOp op = branch.get(i);
+            if (op.hasRequestTxn()
+                    ? deletesRange(op.getRequestTxn())
+                    : !op.getRequestDeleteRange().getRangeEnd().isEmpty()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     long responseBytes(DeleteRangeRequest request, ReadView view) {
         byte[] end = RangeQueries.end(request.getRangeEnd());
         long bytes = end == null ? 0 : deletion(request, view);

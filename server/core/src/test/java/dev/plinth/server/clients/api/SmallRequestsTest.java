@@ -33,6 +33,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -346,6 +347,51 @@ final class SmallRequestsTest {
         applyProposal();
 
         assertThat(call.end().isOk()).isTrue();
+    }
+
+    private static RequestOp delete(String end) {
+        return RequestOp.newBuilder()
+                .setRequestDeleteRange(
+                        DeleteRangeRequest.newBuilder()
+                                .setKey(key(0))
+                                .setRangeEnd(ByteString.copyFromUtf8(end)))
+                .build();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void keyspaceThatIsBehindCatchesUpBeforeItMeasuresARangeDelete(boolean isNested) {
+        becomeKeyspace();
+        around.member.catchUp = () -> store(60_000, 1);
+        RequestOp delete = delete("l");
+        RequestOp inner = nested(TxnRequest.newBuilder().addSuccess(delete));
+        FakeCall call =
+                isNested
+                        ? call(TxnRequest.newBuilder().addFailure(inner))
+                        : around.call(
+                                KVGrpc.getDeleteRangeMethod(),
+                                Headers.NONE,
+                                delete.getRequestDeleteRange());
+
+        assertThat(around.member.proposals).isEmpty();
+        assertThat(call.end().getDescription()).contains(TOO_MUCH);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, l, 1", "true, '', 0", "false, l, 0"})
+    void onlyRangeDeletesOfKeyspacesWaitForABarrier(boolean isKeyspace, String end, int waits) {
+        if (isKeyspace) {
+            becomeKeyspace();
+        }
+        store(1, 1);
+        AtomicInteger barriers = new AtomicInteger();
+        around.member.catchUp = barriers::incrementAndGet;
+        FakeCall call = call(TxnRequest.newBuilder().addSuccess(delete(end)));
+        applyProposal();
+
+        assertThat(barriers).hasValue(waits);
+        assertThat(call.end().isOk()).isTrue();
+        assertThat(count("k", "l")).isZero();
     }
 
     @Test
