@@ -20,8 +20,11 @@ class WatchEventTest {
     @Test
     void shortEventThatWaitsForAStalledStreamHoldsNoLargePair() {
         WeakReference<byte[]> sent = new WeakReference<>(event.encodedWithPrevious(LARGE));
-        System.gc();
-        assertThat(sent.refersTo(null)).isTrue();
-        Reference.reachabilityFence(event);
+        try {
+            System.gc();
+            assertThat(sent.refersTo(null)).isTrue();
+        } finally {
+            Reference.reachabilityFence(event);
+        }
     }
 }

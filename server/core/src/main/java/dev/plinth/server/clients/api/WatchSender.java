@@ -25,10 +25,10 @@ import org.jspecify.annotations.Nullable;
  * Turns the events of a {@link WatchOutbox} into responses, and sends them.
  *
  * <p>Previous pairs can be far larger than their events. If so, they are measured first and sent in
- * parts. Each part waits until its connection has few unread parts. Then it gets its memory
- * before it is copied, and keeps it until the client has read it. A watcher whose part cannot get
- * that ends as compacted: clients know how to recover from this, while Go's client hides the reason
- * of any other cancellation.
+ * parts. Each part waits until its connection has few unread parts. Then it gets its memory before
+ * it is copied, and keeps it until the client has read it. A watcher whose part cannot get that
+ * ends as compacted: clients know how to recover from this, while Go's client hides the reason of
+ * any other cancellation.
  *
  * <p>Only for the task that sends, unless a method says otherwise. Nothing here blocks.
  */

@@ -99,10 +99,7 @@ final class StoreMemoryTest {
     void fullLeasesRefuseOnlyWhatAddsToThemUntilOneEnds() throws RefusedException {
         StoreMemory memory =
                 StoreMemory.of(
-                        store,
-                        new MemoryPlan(30_000),
-                        () -> 128 * MEBIBYTE,
-                        new MemoryShare());
+                        store, new MemoryPlan(30_000), () -> 128 * MEBIBYTE, new MemoryShare());
         Lessor lessor = store.lessor();
         lessor.grant(LEASE, 100, 0);
         for (int again = 0; again < 3; again++) {
