@@ -399,7 +399,7 @@ public final class MemoryBudget {
 
     private void wakeBacklogWaiters() {
         if (!backlogWaiters.isEmpty() && isBacklogBelowHalf()) {
-            for (Runnable waiter : backlogWaiters) {
+            for (Runnable waiter : List.copyOf(backlogWaiters)) {
                 if (backlogWaiters.remove(waiter)) {
                     waiter.run();
                 }

@@ -40,6 +40,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -155,7 +156,9 @@ final class LongLeaseCallsTest {
     private FakeCall call(MethodDescriptor<?, ?> method, MessageLite.Builder request) {
         FakeCall call = new FakeCall(method);
         call.receiver = _ -> sentOnPool.add(isOnPool);
-        call.start(methods.find(method).handler(), request.build().toByteArray());
+        call.start(
+                Objects.requireNonNull(methods.find(method)).handler(),
+                request.build().toByteArray());
         return call;
     }
 
