@@ -52,7 +52,7 @@ class UnreadStreamsTest {
     private TenantClient.Open stalled(MethodDescriptor<?, ?> method, MessageLite request) {
         TenantClient.Open stream = client.send(method, request);
         while (stream.end() == null && stream.call.isReady()) {
-            Thread.yield();
+            Thread.onSpinWait();
         }
         return stream;
     }
@@ -70,11 +70,11 @@ class UnreadStreamsTest {
             all.hold(memory.largestBytes());
             TenantClient.Open second = client.send(method, SnapshotRequest.getDefaultInstance());
             while (memory.waitingCalls() == 0) {
-                Thread.yield();
+                Thread.onSpinWait();
             }
             second.call.cancel();
             while (memory.waitingCalls() > 0) {
-                Thread.yield();
+                Thread.onSpinWait();
             }
         }
     }
