@@ -481,7 +481,10 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Keeps the blocks if it can, because to free them may stop the disk (see SpareSegments). */
+    /**
+     * Keeps the blocks if it can, because to free them may stop the disk (see SpareSegments). Some
+     * file systems discard a zeroed range all the same.
+     */
     private static void dropRecords(Draft current) throws IOException {
         DiskFile writer = current.file.writer();
         try {
