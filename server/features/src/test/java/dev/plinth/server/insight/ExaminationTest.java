@@ -83,7 +83,7 @@ class ExaminationTest {
                         new Row("pause", 0.3, 90, 85, List.of(), ""));
         return Examination.of(
                         new Vitals("a", "v", new MetricsPage(HEALTHY), Map.of(), Set.of(), 1, NOW),
-                        new SlowCallReport(300, calls, 1, p99Millis, 50, causes, List.of()))
+                        new SlowCallReport(300, calls, 1, p99Millis, 900, 50, causes, List.of()))
                 .findings()
                 .stream()
                 .filter(finding -> finding.topic().equals("slow calls"))

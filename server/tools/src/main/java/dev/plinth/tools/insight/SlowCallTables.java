@@ -72,12 +72,13 @@ record SlowCallTables(List<OfMember> members, List<String> missing) {
         if (report.calls() == 0) {
             return "no reads or writes" + period;
         }
-        return "%s reads and writes%s, p50 %s, p99 %s; examined %s of the slowest 1 %%"
+        return "%s reads and writes%s, p50 %s, p99 %s, longest %s; examined %s of the slowest 1 %%"
                 .formatted(
                         Amounts.count((double) report.calls()),
                         period,
                         millis(report.p50Millis()),
                         millis(report.p99Millis()),
+                        millis(report.longestMillis()),
                         Amounts.count(report.examined()));
     }
 

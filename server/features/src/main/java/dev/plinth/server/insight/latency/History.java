@@ -101,14 +101,13 @@ final class History {
         verdicts.set(best, kept.times(faster.weight() + slower.weight()));
     }
 
-    /** Reports the slices that began in the last seconds, which may be a shorter period. */
+    /** Reports the slices that reach into the last seconds, which may be a longer period. */
     SlowCallReport report(int seconds, long nowNanos) {
         Slice sum = new Slice(Math.max(startNanos, nowNanos - TimeUnit.SECONDS.toNanos(seconds)));
         long beginNanos = sum.beginNanos;
         for (Slice slice : slices) {
-            if (slice.beginNanos < sum.beginNanos) {
-                beginNanos = Math.max(beginNanos, slice.endNanos);
-            } else {
+            if (slice.endNanos > sum.beginNanos) {
+                beginNanos = Math.min(beginNanos, slice.beginNanos);
                 sum.durations.add(slice.durations);
                 sum.verdicts.addAll(slice.verdicts);
                 sum.busyNanos += slice.busyNanos;
@@ -133,6 +132,7 @@ final class History {
                 Math.round(sum.durations.count()),
                 sum.durations.slowestNanos(0.5) / MILLI,
                 p99 / MILLI,
+                sum.durations.slowestNanos(0) / MILLI,
                 slowest.size(),
                 causes(slowest, sum),
                 overlaps(slowest, sum));

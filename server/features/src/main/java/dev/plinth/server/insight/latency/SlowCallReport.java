@@ -4,7 +4,7 @@ import java.util.List;
 
 /**
  * The slowest 1 % of the reads and writes that one member has served lately. Shares are between 0
- * and 1. Percentiles are up to an eighth too low.
+ * and 1. Percentiles and the longest time are up to an eighth too low.
  *
  * @param seconds the period
  * @param calls how many there were in all
@@ -17,6 +17,7 @@ public record SlowCallReport(
         long calls,
         double p50Millis,
         double p99Millis,
+        double longestMillis,
         int examined,
         List<Row> causes,
         List<Overlap> overlaps) {

@@ -279,10 +279,12 @@ class SlowCallRecordTest {
                 .containsExactly(Cause.MEMBERS.text());
         assertThat(record.report(15))
                 .extracting(SlowCallReport::seconds, SlowCallReport::calls)
-                .containsExactly(11L, 2200L);
+                .containsExactly(16L, 3200L);
+        assertThat(record.report(300).longestMillis()).isBetween(400.0, 510.0);
+        assertThat(record.report(15).longestMillis()).isLessThan(20);
         var _ = after(700_000);
         assertThat(record.report(600))
-                .isEqualTo(new SlowCallReport(600, 0, 0, 0, 0, List.of(), List.of()));
+                .isEqualTo(new SlowCallReport(600, 0, 0, 0, 0, 0, List.of(), List.of()));
     }
 
     @Test
