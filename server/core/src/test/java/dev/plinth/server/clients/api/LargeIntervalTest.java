@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest.SortOrder;
@@ -14,13 +13,10 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
-import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.state.apply.NamespaceCheck;
 import dev.plinth.server.state.apply.RangeBody;
 import dev.plinth.server.state.apply.RangeQueries;
 import dev.plinth.server.state.apply.RangeSize;
-import dev.plinth.server.state.apply.TxnExecutor;
 import dev.plinth.server.state.result.RefusedException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
@@ -45,10 +41,7 @@ final class LargeIntervalTest {
     void open(@TempDir Path folder) {
         around = new ServiceSurroundings(folder, MemoryBudget.unbounded(), Runnable::run);
         for (int i = 0; i < KEYS; i++) {
-            try (WriteView write = around.store.write()) {
-                write.put(("k" + (10_000 + i)).getBytes(UTF_8), new byte[VALUE_BYTES], 0);
-                write.end();
-            }
+            around.put(("k" + (10_000 + i)).getBytes(UTF_8), VALUE_BYTES);
         }
         view = around.store.read();
     }
@@ -125,20 +118,8 @@ final class LargeIntervalTest {
     }
 
     private boolean allAreOlderThan(long revision) throws RefusedException {
-        Compare.Builder older =
-                Compare.newBuilder()
-                        .setKey(FROM)
-                        .setRangeEnd(END)
-                        .setTarget(Compare.CompareTarget.MOD)
-                        .setResult(Compare.CompareResult.LESS)
-                        .setModRevision(revision);
-        TxnExecutor executor =
-                new TxnExecutor(
-                        around.store.lessor(),
-                        new NamespaceCheck(around.store.quotas()),
-                        around.context.measurements().recorder().operations());
+        TxnRequest txn = ServiceSurroundings.allOlderThan(FROM, END, revision);
         // The response of a failed transaction without operations is empty.
-        return executor.read(TxnRequest.newBuilder().addCompare(older).build(), view).body().size()
-                > 0;
+        return around.newTxnExecutor().read(txn, view).body().size() > 0;
     }
 }

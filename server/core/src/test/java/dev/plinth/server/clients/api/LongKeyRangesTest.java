@@ -3,7 +3,6 @@ package dev.plinth.server.clients.api;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
@@ -13,14 +12,11 @@ import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.ReadView;
-import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.rpc.Headers;
-import dev.plinth.server.state.apply.NamespaceCheck;
 import dev.plinth.server.state.apply.RangeQueries;
 import dev.plinth.server.state.apply.RangeSize;
-import dev.plinth.server.state.apply.TxnExecutor;
 import dev.plinth.server.state.result.RefusedException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -57,10 +53,7 @@ final class LongKeyRangesTest {
             byte[] key = new byte[i < SHORT_KEYS ? 2 : LONG_BYTES];
             key[0] = 'k';
             key[1] = (byte) i;
-            try (WriteView write = around.store.write()) {
-                write.put(key, new byte[1], 0);
-                write.end();
-            }
+            around.put(key, 1);
         }
         view = around.store.read();
     }
@@ -149,20 +142,8 @@ final class LongKeyRangesTest {
     @ParameterizedTest
     @CsvSource({"112, true", "111, false"})
     void compareSeesTheLastKey(long revision, boolean holds) throws RefusedException {
-        Compare.Builder older =
-                Compare.newBuilder()
-                        .setKey(FROM)
-                        .setRangeEnd(END)
-                        .setTarget(Compare.CompareTarget.MOD)
-                        .setResult(Compare.CompareResult.LESS)
-                        .setModRevision(revision);
-        TxnExecutor executor =
-                new TxnExecutor(
-                        around.store.lessor(),
-                        new NamespaceCheck(around.store.quotas()),
-                        around.context.measurements().recorder().operations());
-        TxnRequest txn = TxnRequest.newBuilder().addCompare(older).build();
+        TxnRequest txn = ServiceSurroundings.allOlderThan(FROM, END, revision);
 
-        assertThat(executor.response(txn, view).getSucceeded()).isEqualTo(holds);
+        assertThat(around.newTxnExecutor().response(txn, view).getSucceeded()).isEqualTo(holds);
     }
 }

@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.api;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.AuthEnableRequest;
@@ -7,10 +8,13 @@ import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
 import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
 import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.plinth.api.etcdserverpb.AuthenticateResponse;
+import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.InternalAuthenticateRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.StoreOptions;
+import dev.plinth.mvcc.WriteView;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.lease.LeaseTimeToLive;
@@ -39,6 +43,8 @@ import dev.plinth.server.shared.threads.CallThreads;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.ApplyRecorder;
 import dev.plinth.server.state.apply.BackendQuota;
+import dev.plinth.server.state.apply.NamespaceCheck;
+import dev.plinth.server.state.apply.TxnExecutor;
 import dev.plinth.server.state.auth.AuthApplier;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Passwords;
@@ -53,6 +59,7 @@ import io.grpc.MethodDescriptor;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -176,6 +183,46 @@ final class ServiceSurroundings implements AutoCloseable {
     /** Refuses writes if the database may not grow to this size. */
     SpaceCheck space(BackendQuota quota) {
         return new SpaceCheck(quota, context.state().alarms(), member, QuietLog.create());
+    }
+
+    /** Puts a value of zeros in a revision of its own. */
+    void put(byte[] key, int valueBytes) {
+        try (WriteView write = store.write()) {
+            write.put(key, new byte[valueBytes], 0);
+            write.end();
+        }
+    }
+
+    WatchHandler newWatchHandler() {
+        return new WatchHandler(context, new LeaderWatch(member, QuietLog.create()), callers);
+    }
+
+    /** Runs the watch hub and the tasks that wait for a thread, until neither has work left. */
+    void serveWatches(Queue<Runnable> pool) {
+        while (store.watchHub().doWork(0) > 0 || !pool.isEmpty()) {
+            while (!pool.isEmpty()) {
+                pool.remove().run();
+            }
+        }
+    }
+
+    TxnExecutor newTxnExecutor() {
+        return new TxnExecutor(
+                store.lessor(),
+                new NamespaceCheck(store.quotas()),
+                context.measurements().recorder().operations());
+    }
+
+    /** A transaction that only asks whether all keys of an interval are older than a revision. */
+    static TxnRequest allOlderThan(ByteString from, ByteString end, long revision) {
+        Compare.Builder older =
+                Compare.newBuilder()
+                        .setKey(from)
+                        .setRangeEnd(end)
+                        .setTarget(Compare.CompareTarget.MOD)
+                        .setResult(Compare.CompareResult.LESS)
+                        .setModRevision(revision);
+        return TxnRequest.newBuilder().addCompare(older).build();
     }
 
     /** Starts a call to the services, and sends its first request. */

@@ -6,7 +6,6 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
-import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.TenantMemory;
@@ -15,7 +14,6 @@ import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.memory.MemoryShare;
-import dev.plinth.server.testing.QuietLog;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -43,14 +41,13 @@ final class StalledWatchesTest {
     @BeforeEach
     void start() {
         around = new ServiceSurroundings(folder, memory, pool::add);
-        LeaderWatch leader = new LeaderWatch(around.member, QuietLog.create());
-        handler = new WatchHandler(around.context, leader, around.callers);
+        handler = around.newWatchHandler();
     }
 
     @AfterEach
     void allMemoryComesBack() {
         calls.forEach(FakeCall::cancel);
-        finishAll();
+        around.serveWatches(pool);
         around.close();
         assertThat(memory.chargedBytes(Use.WATCHES)).isZero();
     }
@@ -73,10 +70,7 @@ final class StalledWatchesTest {
 
     private FakeCall watch(int valueBytes, Client client) {
         ByteString key = ByteString.copyFromUtf8("k" + calls.size());
-        try (WriteView view = around.store.write()) {
-            view.put(key.toByteArray(), new byte[valueBytes], 0);
-            view.end();
-        }
+        around.put(key.toByteArray(), valueBytes);
         FakeCall call = new FakeCall(WatchGrpc.getWatchMethod(), Headers.NONE, client);
         calls.add(call);
         call.receiver = response -> call.isReady = response.size() < valueBytes;
@@ -86,16 +80,8 @@ final class StalledWatchesTest {
                         .setStartRevision(around.store.currentRevision());
         call.start(
                 handler, WatchRequest.newBuilder().setCreateRequest(create).build().toByteArray());
-        finishAll();
+        around.serveWatches(pool);
         return call;
-    }
-
-    private void finishAll() {
-        while (around.store.watchHub().doWork(0) > 0 || !pool.isEmpty()) {
-            while (!pool.isEmpty()) {
-                pool.remove().run();
-            }
-        }
     }
 
     private List<FakeCall> stalled() {
@@ -135,7 +121,7 @@ final class StalledWatchesTest {
             FakeCall call = stalled().getFirst();
             call.isReady = true;
             call.listener.ready();
-            finishAll();
+            around.serveWatches(pool);
         }
         assertThat(calls).allMatch(call -> call.sent == 2);
     }
@@ -147,7 +133,7 @@ final class StalledWatchesTest {
         List<FakeCall> first = stalled();
         calls.removeAll(first);
         first.forEach(FakeCall::cancel);
-        finishAll();
+        around.serveWatches(pool);
         assertThat(stalled().size()).isEqualTo(first.size());
     }
 

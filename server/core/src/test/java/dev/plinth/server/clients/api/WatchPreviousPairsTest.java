@@ -16,7 +16,6 @@ import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.rpc.Headers;
-import dev.plinth.server.testing.QuietLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -47,14 +46,13 @@ class WatchPreviousPairsTest {
     @BeforeEach
     void start() {
         around = new ServiceSurroundings(folder, memory, pool::add);
-        LeaderWatch leader = new LeaderWatch(around.member, QuietLog.create());
-        handler = new WatchHandler(around.context, leader, around.callers);
+        handler = around.newWatchHandler();
     }
 
     @AfterEach
     void allMemoryComesBack() {
         streams.forEach(stream -> stream.call.cancel());
-        finishAll();
+        around.serveWatches(pool);
         around.close();
         assertThat(memory.waitingCalls()).isZero();
         assertThat(memory.chargedBytes(Use.WATCHES)).isZero();
@@ -89,7 +87,7 @@ class WatchPreviousPairsTest {
         void read() {
             call.isReady = true;
             call.listener.ready();
-            finishAll();
+            around.serveWatches(pool);
         }
 
         List<Event> events() {
@@ -122,21 +120,10 @@ class WatchPreviousPairsTest {
         return "a" + (100 + i);
     }
 
-    private void finishAll() {
-        while (around.store.watchHub().doWork(0) > 0 || !pool.isEmpty()) {
-            while (!pool.isEmpty()) {
-                pool.remove().run();
-            }
-        }
-    }
-
     /** Puts each key in a revision of its own, and returns the next revision. */
     private long put(int count, int bytes) {
         for (int i = 0; i < count; i++) {
-            try (WriteView view = around.store.write()) {
-                view.put(key(i).getBytes(UTF_8), new byte[bytes], 0);
-                view.end();
-            }
+            around.put(key(i).getBytes(UTF_8), bytes);
         }
         return around.store.currentRevision() + 1;
     }
@@ -154,9 +141,9 @@ class WatchPreviousPairsTest {
         Stream stream = new Stream(create());
         deleteAll();
         var _ = put(1, 1);
-        finishAll();
+        around.serveWatches(pool);
         var _ = put(1, 1);
-        finishAll();
+        around.serveWatches(pool);
         assertThat(stream.events().size()).isZero();
         assertThat(stream.responses).hasSize(1);
         assertThat(stream.responses.getFirst().getCanceled()).isTrue();
@@ -165,7 +152,7 @@ class WatchPreviousPairsTest {
         byte[] again = request(create().setKey(ByteString.copyFromUtf8(key(0))).setPrevKv(true));
         stream.call.listener.message(again, 0, again.length);
         var _ = put(1, 1);
-        finishAll();
+        around.serveWatches(pool);
         assertThat(stream.events()).hasSize(1);
     }
 
@@ -175,7 +162,7 @@ class WatchPreviousPairsTest {
         Stream stream = new Stream(create().setFragment(true));
         stream.stalls = true;
         deleteAll();
-        finishAll();
+        around.serveWatches(pool);
         assertThat(stream.responses.size()).isOne();
 
         stream.stalls = false;
@@ -190,15 +177,12 @@ class WatchPreviousPairsTest {
     void longDeletionIsSentInPartsEvenIfItsPairsAreNoLongerThanItsEvents() {
         int keys = 50;
         for (int i = 0; i < keys; i++) {
-            try (WriteView view = around.store.write()) {
-                view.put((key(i) + "x".repeat(100_000)).getBytes(UTF_8), new byte[1], 0);
-                view.end();
-            }
+            around.put((key(i) + "x".repeat(100_000)).getBytes(UTF_8), 1);
         }
         Stream stream = new Stream(create().setFragment(true));
         stream.stalls = true;
         deleteAll();
-        finishAll();
+        around.serveWatches(pool);
         assertThat(stream.responses.size()).isOne();
 
         stream.stalls = false;
@@ -211,7 +195,7 @@ class WatchPreviousPairsTest {
         long first = put(MORE_THAN_FIT, VALUE_BYTES);
         var _ = put(MORE_THAN_FIT, 1);
         Stream stream = new Stream(create().setStartRevision(first));
-        finishAll();
+        around.serveWatches(pool);
         stream.assertHasPreviousValues(MORE_THAN_FIT);
         for (WatchResponse response : stream.responses) {
             assertThat(response.getFragment()).isFalse();
@@ -226,7 +210,7 @@ class WatchPreviousPairsTest {
                 List.of(new Stream(create()), new Stream(create()), new Stream(create()));
         all.forEach(stream -> stream.stalls = true);
         deleteAll();
-        finishAll();
+        around.serveWatches(pool);
         for (int served = 1; served <= all.size(); served++) {
             assertThat(all.stream().filter(stream -> !stream.responses.isEmpty()).count())
                     .isEqualTo(served);
@@ -246,11 +230,11 @@ class WatchPreviousPairsTest {
             Stream leaving = new Stream(create());
             assertThat(unread.tryHold(memory.largestBytes())).isTrue();
             long next = put(1, VALUE_BYTES);
-            finishAll();
+            around.serveWatches(pool);
             assertThat(stream.events().size()).isOne();
 
             deleteAll();
-            finishAll();
+            around.serveWatches(pool);
             assertThat(memory.waitingCalls()).isEqualTo(2);
             leaving.call.cancel();
             streams.remove(leaving);
@@ -258,7 +242,7 @@ class WatchPreviousPairsTest {
             for (int second = 0; second < 60; second++) {
                 memory.secondPassed();
             }
-            finishAll();
+            around.serveWatches(pool);
             assertThat(stream.responses.getLast().getCompactRevision()).isEqualTo(next + 1);
         }
     }
@@ -270,7 +254,7 @@ class WatchPreviousPairsTest {
             Stream stream = new Stream(create());
             assertThat(lists.tryHold(memory.largestBytes())).isTrue();
             var _ = put(1, VALUE_BYTES);
-            finishAll();
+            around.serveWatches(pool);
             stream.assertHasPreviousValues(1);
         }
     }
@@ -285,12 +269,12 @@ class WatchPreviousPairsTest {
             frozen.getLast().stalls = true;
         }
         var _ = put(1, 1);
-        finishAll();
+        around.serveWatches(pool);
         assertThat(memory.waitingCalls()).isZero();
 
         Stream healthy = new Stream(create());
         deleteAll();
-        finishAll();
+        around.serveWatches(pool);
         assertThat(healthy.events().size()).isEqualTo(2);
 
         frozen.forEach(stream -> stream.stalls = false);

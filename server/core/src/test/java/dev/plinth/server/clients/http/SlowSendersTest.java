@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.shared.tls.RemoteIdentity;
-import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.handler.codec.http.HttpRequest;
@@ -37,27 +36,14 @@ class SlowSendersTest {
             if (request.uri().equals("/download")) {
                 setWritable(false);
             }
-            return new Body(request.uri().equals("/stream"));
+            boolean isStream = request.uri().equals("/stream");
+            return new SilentExchange() {
+                @Override
+                public boolean takesStream() {
+                    return isStream;
+                }
+            };
         }
-    }
-
-    private record Body(boolean takesStream) implements Exchange {
-        @Override
-        public void content(ByteBuf bytes) {}
-
-        @Override
-        public boolean wantsMore() {
-            return true;
-        }
-
-        @Override
-        public void end() {}
-
-        @Override
-        public void writable() {}
-
-        @Override
-        public void aborted() {}
     }
 
     @BeforeEach

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.shared.tls.RemoteIdentity;
-import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
@@ -25,7 +24,7 @@ final class WebSocketBufferTest {
     private @Nullable HttpResponder responder;
     private int bufferedBytes;
 
-    private final class Gateway implements HttpConnection.Dispatcher, Exchange {
+    private final class Gateway extends SilentExchange implements HttpConnection.Dispatcher {
         @Override
         public Exchange dispatch(
                 HttpRequest request,
@@ -45,23 +44,6 @@ final class WebSocketBufferTest {
         public void buffered(int bytes) {
             bufferedBytes = bytes;
         }
-
-        @Override
-        public void content(ByteBuf bytes) {}
-
-        @Override
-        public boolean wantsMore() {
-            return true;
-        }
-
-        @Override
-        public void end() {}
-
-        @Override
-        public void writable() {}
-
-        @Override
-        public void aborted() {}
     }
 
     @BeforeEach
