@@ -114,7 +114,23 @@ final class FillPace {
 
     /** Whether to reserve the rest now, so that the log will not have to wait for that. */
     boolean givesUp(long zeroedTo) {
-        return isOutpaced(zeroedTo) && position >= currentBytes - currentBytes / 8;
+        return isOutpaced(zeroedTo) && position >= givingUpPosition();
+    }
+
+    private long givingUpPosition() {
+        return currentBytes - currentBytes / 8;
+    }
+
+    /**
+     * Whether a recycled segment that gets no zeros must lose another piece of its old records, so
+     * that none are left when the filler gives up.
+     */
+    boolean dropsRecords(long zeroedTo, long recordBytes) {
+        double shareLeft = (double) recordBytes / nextBytes;
+        long end = givingUpPosition();
+        return recordBytes > 0
+                && isOutpaced(zeroedTo)
+                && position >= end - (long) (shareLeft * (end - firstPosition()));
     }
 
     /** Call this when the segment is complete or abandoned. */
@@ -124,8 +140,12 @@ final class FillPace {
 
     private long duePosition(long zeroedTo) {
         double share = (double) zeroedTo / nextBytes;
-        long from = isElastic ? Math.max(start, currentBytes / 4) : start;
+        long from = firstPosition();
         double span = Math.max(0, currentBytes - from) * (isElastic ? 2.0 / 3 : 0.5);
         return from + (long) (share * span);
+    }
+
+    private long firstPosition() {
+        return isElastic ? Math.max(start, currentBytes / 4) : start;
     }
 }

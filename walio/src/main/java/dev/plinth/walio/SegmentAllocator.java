@@ -1,14 +1,10 @@
 package dev.plinth.walio;
 
-import dev.plinth.walio.io.AllocateMode;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
-import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.PosixException;
 import java.io.IOException;
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -38,9 +34,6 @@ import org.jspecify.annotations.Nullable;
 final class SegmentAllocator implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
 
-    /** A device that zeroes a range itself only changes its tables. */
-    private static final int DEVICE_PIECE_BYTES = 4 << 20;
-
     /** How long a piece waits for a running commit before it goes ahead anyway. */
     private static final long YIELD_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(2);
 
@@ -50,30 +43,8 @@ final class SegmentAllocator implements AutoCloseable {
     /** The pause between two steps that shrink a spare file. */
     static final long SHRINK_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    /** Only segments of at least this part of the largest size are made from purged ones. */
-    private static final int RECYCLED_PARTS = 4;
-
     /** An elastic log may be this many times larger than its pace asks for. */
     private static final int SLACK = 4;
-
-    private static final MemorySegment ZEROS =
-            Arena.global().allocate(FillPace.LARGE_PIECE_BYTES, 4096);
-
-    /** An unfinished segment. */
-    private static final class Draft {
-        final Path path;
-        final SegmentFile file;
-        final long bytes;
-        final boolean isRecycled;
-        long zeroedTo;
-
-        Draft(Path path, SegmentFile file, long bytes, boolean isRecycled) {
-            this.bytes = bytes;
-            this.isRecycled = isRecycled;
-            this.path = path;
-            this.file = file;
-        }
-    }
 
     /** The next segment, locked and still under its temporary name. */
     record Prepared(Path path, SegmentFile file, long bytes) {}
@@ -99,7 +70,7 @@ final class SegmentAllocator implements AutoCloseable {
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
     private final Deque<Chore> chores = new ArrayDeque<>();
-    private volatile @Nullable Draft draft;
+    private volatile @Nullable SegmentDraft draft;
     private @Nullable Prepared ready;
     private @Nullable Throwable failure;
 
@@ -274,12 +245,22 @@ final class SegmentAllocator implements AutoCloseable {
         if (spares.hasSurplus() && now - shrunkNanos >= SHRINK_PAUSE_NANOS) {
             return this::shrinkSpare;
         }
-        long zeroedTo = draft == null ? 0 : draft.zeroedTo;
-        if (isNextWanted && pace.givesUp(zeroedTo)) {
+        return isNextWanted ? duePiece(now) : null;
+    }
+
+    private @Nullable Chore duePiece(long now) {
+        SegmentDraft current = draft;
+        long zeroedTo = current == null ? 0 : current.zeroedTo();
+        if (pace.givesUp(zeroedTo)) {
             return () -> prepare(true, FillPace.LARGE_PIECE_BYTES);
         }
-        int pieceBytes = isNextWanted ? pace.takePiece(zeroedTo, now) : 0;
-        return pieceBytes == 0 ? null : () -> prepare(false, pieceBytes);
+        int pieceBytes = pace.takePiece(zeroedTo, now);
+        if (pieceBytes > 0) {
+            return () -> prepare(false, pieceBytes);
+        }
+        return current != null && pace.dropsRecords(zeroedTo, current.recordBytes())
+                ? () -> dropPiece(current)
+                : null;
     }
 
     /** Does one piece of the filler's work. Returns false if none is due. */
@@ -351,24 +332,35 @@ final class SegmentAllocator implements AutoCloseable {
             if (draft == null) {
                 draft = openDraft(nextBytes());
             }
-            Draft current = draft;
+            SegmentDraft current = draft;
             // The first piece is zeroed even in a hurry, because the next commits go there.
-            if (hurried && hasFiller() && current.zeroedTo > 0) {
-                reserveRest(current);
-            } else if (!options.zeroAhead()) {
-                reserveRest(current);
+            if (!options.zeroAhead() || (hurried && hasFiller() && current.zeroedTo() > 0)) {
+                current.dropPiece();
+                if (current.recordBytes() > 0) {
+                    return;
+                }
+                if (options.zeroAhead()) {
+                    options.observer().fellBackToReservedSpace();
+                }
             } else {
-                zeroPiece(current, hurried, pieceBytes);
-                if (current.zeroedTo < current.bytes) {
+                if (!hurried && options.backgroundFiller()) {
+                    yieldToCommits();
+                }
+                doesDeviceZero = current.zeroPiece(pieceBytes, doesDeviceZero);
+                if (current.zeroedTo() < current.bytes()) {
                     return;
                 }
             }
-            current.file.writer().fsync();
-            publish(new Prepared(current.path, current.file, current.bytes));
+            publish(current.finish());
         } catch (PosixException e) {
-            if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EDQUOT) {
-                throw e;
-            }
+            giveUp(e);
+        }
+    }
+
+    private void dropPiece(SegmentDraft current) throws IOException {
+        try {
+            current.dropPiece();
+        } catch (PosixException e) {
             giveUp(e);
         }
     }
@@ -381,7 +373,7 @@ final class SegmentAllocator implements AutoCloseable {
         return Math.min(bytes, nextBytesMax);
     }
 
-    private Draft openDraft(long bytes) throws IOException {
+    private SegmentDraft openDraft(long bytes) throws IOException {
         lock.lock();
         try {
             pace.resize(sizes.current(), bytes);
@@ -394,15 +386,7 @@ final class SegmentAllocator implements AutoCloseable {
         boolean isRecycled = isWorthRecycling(bytes) && spares.takeAs(name);
         SegmentFile file = SegmentFile.create(disk, name, choice.path(), options.sync());
         try {
-            DiskFile writer = file.writer();
-            if (!isRecycled) {
-                // A leftover file of a crashed process may still contain a segment's head.
-                writer.ftruncate(0);
-            } else if (writer.size() > bytes) {
-                writer.ftruncate(bytes);
-            }
-            reserve(writer, bytes);
-            return new Draft(name, file, bytes, isRecycled);
+            return new SegmentDraft(name, file, bytes, isRecycled);
         } catch (IOException | RuntimeException e) {
             file.close();
             disk.unlink(name);
@@ -411,51 +395,7 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     private boolean isWorthRecycling(long bytes) {
-        return bytes >= options.segmentBytes() / RECYCLED_PARTS;
-    }
-
-    private static void reserve(DiskFile writer, long bytes) throws IOException {
-        try {
-            writer.fallocate(AllocateMode.EXTEND, 0, bytes);
-        } catch (PosixException e) {
-            if (e.errno() != Errno.EOPNOTSUPP) {
-                throw e;
-            }
-            writer.ftruncate(bytes);
-        }
-    }
-
-    private void zeroPiece(Draft current, boolean hurried, int pieceBytes) throws IOException {
-        if (!hurried && options.backgroundFiller()) {
-            yieldToCommits();
-        }
-        DiskFile writer = current.file.writer();
-        long rest = current.bytes - current.zeroedTo;
-        long length = Math.min(DEVICE_PIECE_BYTES, rest);
-        if (!zeroOnDevice(current, length)) {
-            length = Math.min(pieceBytes, rest);
-            writer.pwrite(ZEROS.asSlice(0, length), current.zeroedTo);
-            if (!current.file.path().isDirect()) {
-                // Otherwise, the last sync would send the whole segment to the device at once.
-                writer.startWriteback(current.zeroedTo, length);
-                writer.awaitWriteback(current.zeroedTo, length);
-            }
-        }
-        current.zeroedTo += length;
-    }
-
-    /** Returns false if we must write the zeros ourselves. Each new file tries it again. */
-    private boolean zeroOnDevice(Draft current, long length) throws IOException {
-        if (!doesDeviceZero && (current.isRecycled || current.zeroedTo > 0)) {
-            return false;
-        }
-        DiskFile writer = current.file.writer();
-        if (current.isRecycled) {
-            // Old records must not survive if a file system skips blocks that count as written.
-            writer.fallocate(AllocateMode.ZERO_RANGE, current.zeroedTo, length);
-        }
-        doesDeviceZero = writer.writeZeroes(current.zeroedTo, length);
-        return doesDeviceZero;
+        return bytes >= options.segmentBytes() / SegmentDraft.RECYCLED_PARTS;
     }
 
     /**
@@ -468,34 +408,6 @@ final class SegmentAllocator implements AutoCloseable {
                 driver == null && waited < YIELD_NANOS_MAX && isCommitRunning.getAsBoolean();
                 waited += YIELD_POLL_NANOS) {
             LockSupport.parkNanos(YIELD_POLL_NANOS);
-        }
-    }
-
-    /** Leaves the part that is not zeroed yet as reserved space, which reads as zeros. */
-    private void reserveRest(Draft current) throws IOException {
-        if (current.isRecycled) {
-            dropRecords(current);
-        }
-        if (options.zeroAhead()) {
-            options.observer().fellBackToReservedSpace();
-        }
-    }
-
-    /**
-     * Keeps the blocks if it can, because to free them may stop the disk (see SpareSegments). Some
-     * file systems discard a zeroed range all the same.
-     */
-    private static void dropRecords(Draft current) throws IOException {
-        DiskFile writer = current.file.writer();
-        try {
-            writer.fallocate(
-                    AllocateMode.ZERO_RANGE, current.zeroedTo, current.bytes - current.zeroedTo);
-        } catch (PosixException e) {
-            if (e.errno() != Errno.EOPNOTSUPP) {
-                throw e;
-            }
-            writer.ftruncate(current.zeroedTo);
-            reserve(writer, current.bytes);
         }
     }
 
@@ -514,17 +426,21 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
+    /** Abandons the draft if the disk is full, and throws any other error. */
     private void giveUp(PosixException reason) throws IOException {
-        Draft abandoned = draft;
+        if (reason.errno() != Errno.ENOSPC && reason.errno() != Errno.EDQUOT) {
+            throw reason;
+        }
+        Prepared abandoned = draft == null ? null : draft.asPrepared();
         draft = null;
         if (abandoned != null) {
-            abandoned.file.close();
-            disk.unlink(abandoned.path);
+            abandoned.file().close();
+            disk.unlink(abandoned.path());
         }
         LOG.log(
                 System.Logger.Level.WARNING,
                 "failed to preallocate space when creating a new WAL: size={0}, error={1}",
-                Long.toString(abandoned == null ? sizes.current() : abandoned.bytes),
+                Long.toString(abandoned == null ? sizes.current() : abandoned.bytes()),
                 reason.getMessage());
         lock.lock();
         try {
@@ -586,8 +502,8 @@ final class SegmentAllocator implements AutoCloseable {
     private long preparedBytes() {
         lock.lock();
         try {
-            Draft unfinished = draft;
-            return ready != null ? ready.bytes() : unfinished == null ? 0 : unfinished.bytes;
+            SegmentDraft unfinished = draft;
+            return ready != null ? ready.bytes() : unfinished == null ? 0 : unfinished.bytes();
         } finally {
             lock.unlock();
         }
@@ -764,14 +680,11 @@ final class SegmentAllocator implements AutoCloseable {
 
     /** Gives up the next segment, finished or not. Returns its file, if there is one. */
     private Optional<Path> closeUnused() throws IOException {
-        Draft unfinished = draft;
+        SegmentDraft unfinished = draft;
         Prepared unused;
         lock.lock();
         try {
-            unused =
-                    unfinished == null
-                            ? ready
-                            : new Prepared(unfinished.path, unfinished.file, unfinished.bytes);
+            unused = unfinished == null ? ready : unfinished.asPrepared();
             draft = null;
             ready = null;
         } finally {

@@ -63,6 +63,22 @@ class BackgroundWorkTest {
         }
     }
 
+    private void addSpareWithRecords(SegmentAllocator allocator, int bytes) throws IOException {
+        byte[] records = new byte[bytes];
+        Arrays.fill(records, (byte) 7);
+        Path spare = SpareSegments.nameFor(WAL.resolve(new SegmentName(0, 0).fileName()));
+        disk.putDurableFile(spare, records);
+        allocator.recycle(spare);
+    }
+
+    private int recordBytesInNext() throws IOException {
+        int count = 0;
+        for (byte value : disk.content(NEXT)) {
+            count += value == 0 ? 0 : 1;
+        }
+        return count;
+    }
+
     private long bytesOnDisk() throws IOException {
         long bytes = 0;
         for (String name : disk.list(WAL)) {
@@ -210,11 +226,7 @@ class BackgroundWorkTest {
     void aRecycledSegmentThatIsNeededEarlyLosesItsRecordsButNotItsBlocks(boolean canZeroRanges)
             throws IOException {
         try (SegmentAllocator allocator = allocator()) {
-            byte[] records = new byte[SEGMENT_BYTES];
-            Arrays.fill(records, (byte) 7);
-            Path spare = SpareSegments.nameFor(WAL.resolve(new SegmentName(0, 0).fileName()));
-            disk.putDurableFile(spare, records);
-            allocator.recycle(spare);
+            addSpareWithRecords(allocator, SEGMENT_BYTES);
             AtomicInteger truncations = new AtomicInteger();
             disk.faults().stall(CallKind.TRUNCATE, NEXT::equals, 1, truncations::incrementAndGet);
             if (!canZeroRanges) {
@@ -224,6 +236,32 @@ class BackgroundWorkTest {
             allocator.take().file().close();
             assertThat(disk.content(NEXT)).isEqualTo(new byte[SEGMENT_BYTES]);
             assertThat(truncations).hasValue(canZeroRanges ? 0 : 1);
+        }
+    }
+
+    /** A disk that discards them would stop for all of its users. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, SegmentDraft.RECYCLED_PARTS})
+    void underLargeCommitsARecycledFileLosesItsRecordsInSmallSteps(int timesAsLong)
+            throws IOException {
+        int segmentBytes = 4 << 20;
+        int stepBytes = timesAsLong * SegmentDraft.DROPPED_PIECE_BYTES;
+        WalOptions options = OPTIONS.withSegmentBytes(segmentBytes);
+        WritePathChoice choice = WritePathChoice.make(disk, clock, WAL, options);
+        CountDownLatch complete = completion(NEXT);
+        try (var allocator = new SegmentAllocator(disk, clock, WAL, options, choice, () -> false)) {
+            addSpareWithRecords(allocator, timesAsLong * segmentBytes);
+            int left = timesAsLong * segmentBytes;
+            for (long position = 0; complete.getCount() > 0; position += 400_000) {
+                assertThat(position).isLessThan(segmentBytes);
+                allocator.committed(position);
+                var _ = doDueWork(allocator);
+                int now = recordBytesInNext();
+                assertThat(left - now).as("at %d", position).isLessThanOrEqualTo(stepBytes);
+                left = now;
+            }
+            assertThat(left).isZero();
+            assertThat(disk.content(NEXT).length).isEqualTo(segmentBytes);
         }
     }
 
