@@ -11,7 +11,6 @@ import dev.plinth.mvcc.error.MvccException.Reason;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -35,21 +34,11 @@ import org.jspecify.annotations.Nullable;
  * prevents a lessor from staying primary after its member lost the leadership, and from expiring
  * leases that are being renewed elsewhere.
  *
- * <p>A key is in the set of a lease exactly if {@code leaseOfKey} names that lease.
- *
  * <p>There is one lock. A copy of a lease's keys, or a change of the role, may hold it for long. So
  * an event loop only uses {@link #tryRenew}, {@link #needsNoCheck} and the methods that take no
  * lock. Lists are sorted without it, and callbacks for waiting renewals run without it too.
  */
 public final class Lessor {
-    private static final long NANOS_PER_SECOND = 1_000_000_000L;
-
-    /** How many leases may expire per second on a new primary. It postpones the others. */
-    private static final int EXPIRIES_PER_SECOND = 750;
-
-    /** With fewer leases, a new primary does not postpone any. */
-    private static final int SPREAD_FROM_LEASES = 1000;
-
     private static final long NOT_PRIMARY = 0;
 
     /** The objects of a lease, with its set of keys and its places in the queues of a primary. */
@@ -63,9 +52,8 @@ public final class Lessor {
 
     private final LessorOptions options;
     private final ReentrantLock lock = new ReentrantLock();
-    private final Map<ByteKey, Lease> leaseOfKey = new HashMap<>();
-    private final LeaseHeap expiries = new LeaseHeap();
-    private final LeaseHeap checkpoints = new LeaseHeap();
+    private final AttachedKeys attachedKeys = new AttachedKeys();
+    private final LeaseSchedule schedule;
 
     /** Written with the lock held. */
     private volatile long heapBytes;
@@ -91,6 +79,7 @@ public final class Lessor {
     private Lessor(Backend backend, LessorOptions options) {
         this.backend = backend;
         this.options = options;
+        this.schedule = new LeaseSchedule(options);
         this.persistsCheckpoints = options.persistsCheckpoints();
     }
 
@@ -112,7 +101,7 @@ public final class Lessor {
             told = stopBeingPrimary();
             // Readers without the lock must not miss a lease that is in both databases.
             Map<Long, Lease> recovered = new ConcurrentHashMap<>();
-            leaseOfKey.clear();
+            attachedKeys.clear();
             backend = newBackend;
             newBackend.forEach(
                     SchemaBucket.LEASE,
@@ -155,8 +144,8 @@ public final class Lessor {
             count(LEASE_BYTES);
             if (primaryTerm != NOT_PRIMARY) {
                 lease.refresh(nowNanos, 0);
-                expiries.set(id, lease.expiryNanos);
-                scheduleCheckpoint(lease, nowNanos);
+                schedule.scheduleExpiry(lease);
+                schedule.scheduleCheckpoint(lease, nowNanos);
             }
             persist(lease);
             return ttl;
@@ -194,8 +183,7 @@ public final class Lessor {
         lock.lock();
         try {
             Lease lease = leases.remove(id);
-            expiries.remove(id);
-            checkpoints.remove(id);
+            schedule.remove(id);
             if (lease != null) {
                 if (!lease.keys.isEmpty()) {
                     throw new IllegalStateException(
@@ -260,7 +248,7 @@ public final class Lessor {
                     persist(lease);
                 }
                 if (primaryTerm != NOT_PRIMARY) {
-                    scheduleCheckpoint(lease, nowNanos);
+                    schedule.scheduleCheckpoint(lease, nowNanos);
                 }
             }
         } finally {
@@ -300,22 +288,8 @@ public final class Lessor {
     public void attach(long id, byte[] key) {
         lock.lock();
         try {
-            Lease lease = require(id);
-            ByteKey name = new ByteKey(key);
-            Lease before = leaseOfKey.put(name, lease);
-            if (before != null && before.id != id) {
-                throw new IllegalStateException(
-                        "cannot attach a key to lease %x: it is still attached to lease %x"
-                                .formatted(id, before.id));
-            }
-            if (before == null) {
+            if (attachedKeys.attach(require(id), key)) {
                 count(KEY_BYTES + key.length);
-            }
-            if (lease.keys.add(name)) {
-                lease.keysChanged(key.length);
-                if (lease.review != null) {
-                    lease.review.attached(name, lease.keys.size());
-                }
             }
         } finally {
             lock.unlock();
@@ -334,11 +308,8 @@ public final class Lessor {
         lock.lock();
         try {
             Lease lease = leases.get(id);
-            ByteKey name = new ByteKey(key);
-            if (lease != null && lease.keys.remove(name)) {
-                leaseOfKey.remove(name);
+            if (lease != null && attachedKeys.detach(lease, key)) {
                 count(-KEY_BYTES - key.length);
-                lease.keysChanged(-key.length);
             }
         } finally {
             lock.unlock();
@@ -349,7 +320,7 @@ public final class Lessor {
     public boolean hasKeys() {
         lock.lock();
         try {
-            return !leaseOfKey.isEmpty();
+            return !attachedKeys.isEmpty();
         } finally {
             lock.unlock();
         }
@@ -359,8 +330,7 @@ public final class Lessor {
     public long leaseOf(byte[] key) {
         lock.lock();
         try {
-            Lease lease = leaseOfKey.isEmpty() ? null : leaseOfKey.get(new ByteKey(key));
-            return lease == null ? 0 : lease.id;
+            return attachedKeys.leaseOf(key);
         } finally {
             lock.unlock();
         }
@@ -427,7 +397,7 @@ public final class Lessor {
             return new Renewal.NeedsCheckpoint(new LeaseCheckpoint(id, 0));
         }
         lease.refresh(Math.max(nowNanos, otherRenewsUntilNanos), 0);
-        expiries.set(id, lease.expiryNanos);
+        schedule.scheduleExpiry(lease);
         return new Renewal.Renewed(lease.ttlSeconds);
     }
 
@@ -613,12 +583,10 @@ public final class Lessor {
             for (Lease lease : leases.values()) {
                 lease.isReportedExpired = false;
                 lease.refresh(nowNanos, extendNanos);
-                expiries.set(lease.id, lease.expiryNanos);
-                scheduleCheckpoint(lease, nowNanos);
+                schedule.scheduleExpiry(lease);
+                schedule.scheduleCheckpoint(lease, nowNanos);
             }
-            if (leases.size() >= SPREAD_FROM_LEASES) {
-                spreadExpiries(extendNanos, nowNanos);
-            }
+            schedule.spreadExpiries(leases.values(), extendNanos, nowNanos);
         } finally {
             lock.unlock();
         }
@@ -630,41 +598,6 @@ public final class Lessor {
     @Deprecated(since = "0.2.0")
     public void promote(long extendNanos, long nowNanos) {
         promote(lastTerm() + 1, extendNanos, nowNanos);
-    }
-
-    /**
-     * After a change of leader, many leases may expire at the same time. At most 750 per second
-     * keep their time; the others get more.
-     */
-    private void spreadExpiries(long extendNanos, long nowNanos) {
-        List<Lease> byExpiry = new ArrayList<>(leases.values());
-        byExpiry.sort(
-                Comparator.<Lease>comparingLong(lease -> lease.expiryNanos)
-                        .thenComparingLong(lease -> lease.id));
-        long windowStart = byExpiry.getFirst().remainingNanos(nowNanos);
-        long windowEnd = Lease.later(windowStart, NANOS_PER_SECOND);
-        long inWindow = 0;
-        for (Lease lease : byExpiry) {
-            long remaining = lease.remainingNanos(nowNanos);
-            if (remaining > windowEnd) {
-                windowStart = remaining;
-                windowEnd = Lease.later(windowStart, NANOS_PER_SECOND);
-                inWindow = 1;
-                continue;
-            }
-            inWindow++;
-            if (inWindow <= EXPIRIES_PER_SECOND) {
-                continue;
-            }
-            // The n-th lease of a window is due n / 750 s after the window's start.
-            long delay =
-                    (long) ((double) NANOS_PER_SECOND * inWindow / EXPIRIES_PER_SECOND)
-                            - (remaining - windowStart);
-            windowEnd = Lease.later(windowStart, delay);
-            lease.refresh(nowNanos, Lease.later(delay, extendNanos));
-            expiries.set(lease.id, lease.expiryNanos);
-            scheduleCheckpoint(lease, nowNanos);
-        }
     }
 
     /**
@@ -704,8 +637,7 @@ public final class Lessor {
 
     private List<Runnable> stopBeingPrimary() {
         primaryTerm = NOT_PRIMARY;
-        expiries.clear();
-        checkpoints.clear();
+        schedule.clear();
         List<Runnable> told = new ArrayList<>();
         for (Lease lease : leases.values()) {
             lease.expiryNanos = Lease.NEVER;
@@ -735,8 +667,8 @@ public final class Lessor {
             if (primaryTerm == NOT_PRIMARY) {
                 return LeaseWork.NONE;
             }
-            List<Long> expired = dueForRevocation(nowNanos);
-            List<LeaseCheckpoint> due = dueForCheckpoint(nowNanos);
+            List<Long> expired = schedule.dueForRevocation(leases, nowNanos);
+            List<LeaseCheckpoint> due = schedule.dueForCheckpoint(leases, nowNanos);
             return expired.isEmpty() && due.isEmpty()
                     ? LeaseWork.NONE
                     : new LeaseWork(primaryTerm, expired, due);
@@ -752,58 +684,9 @@ public final class Lessor {
     public long idleNanos(long nowNanos) {
         lock.lock();
         try {
-            long due = Math.min(expiries.earliestTime(), checkpoints.earliestTime());
-            return due == Long.MAX_VALUE ? due : Math.max(0, due - nowNanos);
+            return schedule.idleNanos(nowNanos);
         } finally {
             lock.unlock();
-        }
-    }
-
-    private List<Long> dueForRevocation(long nowNanos) {
-        List<Long> expired = new ArrayList<>();
-        while (expiries.earliestTime() <= nowNanos && expired.size() < options.revokesPerRound()) {
-            long id = expiries.earliestId();
-            expired.add(id);
-            Lease lease = leases.get(id);
-            if (lease != null) {
-                lease.isReportedExpired = true;
-            }
-            // We report the lease again if it is not revoked by then. The time must be after now,
-            // or this loop would find the lease again.
-            expiries.set(id, Lease.later(nowNanos, Math.max(1, options.expiredRetryNanos())));
-        }
-        return expired;
-    }
-
-    private List<LeaseCheckpoint> dueForCheckpoint(long nowNanos) {
-        List<LeaseCheckpoint> due = new ArrayList<>();
-        while (checkpoints.earliestTime() <= nowNanos
-                && due.size() < LessorOptions.CHECKPOINTS_PER_ROUND) {
-            long id = checkpoints.earliestId();
-            checkpoints.remove(id);
-            Lease lease = leases.get(id);
-            if (lease == null || lease.isExpired(nowNanos)) {
-                continue;
-            }
-            // Applying the checkpoint sets the next time again. But there may be none, if the lease
-            // was just renewed or the proposal gets lost.
-            scheduleCheckpoint(lease, nowNanos);
-            long remaining = Math.ceilDiv(lease.remainingNanos(nowNanos), NANOS_PER_SECOND);
-            if (remaining < lease.ttlSeconds) {
-                lease.checkpointAskedNanos = nowNanos;
-                due.add(new LeaseCheckpoint(id, remaining));
-            }
-        }
-        return due;
-    }
-
-    private void scheduleCheckpoint(Lease lease, long nowNanos) {
-        long interval = options.checkpointIntervalNanos();
-        if (interval <= 0) {
-            return;
-        }
-        if (lease.lifetimeSeconds() * NANOS_PER_SECOND > interval) {
-            checkpoints.set(lease.id, Lease.later(nowNanos, interval));
         }
     }
 }

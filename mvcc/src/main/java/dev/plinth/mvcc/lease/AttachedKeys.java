@@ -1,0 +1,57 @@
+package dev.plinth.mvcc.lease;
+
+import dev.plinth.mvcc.codec.ByteKey;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * Which key is attached to which lease. A key is in the set of a lease exactly if {@code
+ * leaseOfKey} names that lease. Guarded by the lessor's lock.
+ */
+final class AttachedKeys {
+    private final Map<ByteKey, Lease> leaseOfKey = new HashMap<>();
+
+    /** Returns false if the key was attached to this lease already. Keeps the array. */
+    boolean attach(Lease lease, byte[] key) {
+        ByteKey name = new ByteKey(key);
+        Lease before = leaseOfKey.put(name, lease);
+        if (before != null && before.id != lease.id) {
+            throw new IllegalStateException(
+                    "cannot attach a key to lease %x: it is still attached to lease %x"
+                            .formatted(lease.id, before.id));
+        }
+        if (lease.keys.add(name)) {
+            lease.keysChanged(key.length);
+            if (lease.review != null) {
+                lease.review.attached(name, lease.keys.size());
+            }
+        }
+        return before == null;
+    }
+
+    /** Returns false if the key was not attached to this lease. */
+    boolean detach(Lease lease, byte[] key) {
+        ByteKey name = new ByteKey(key);
+        if (!lease.keys.remove(name)) {
+            return false;
+        }
+        leaseOfKey.remove(name);
+        lease.keysChanged(-key.length);
+        return true;
+    }
+
+    /** The lease that a key is attached to; 0 if there is none. */
+    long leaseOf(byte[] key) {
+        Lease lease = leaseOfKey.isEmpty() ? null : leaseOfKey.get(new ByteKey(key));
+        return lease == null ? 0 : lease.id;
+    }
+
+    boolean isEmpty() {
+        return leaseOfKey.isEmpty();
+    }
+
+    /** Only for when all leases are dropped, because they keep their sets. */
+    void clear() {
+        leaseOfKey.clear();
+    }
+}

@@ -1,0 +1,138 @@
+package dev.plinth.mvcc.lease;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * When each lease is due for its revocation and for its next checkpoint. Empty unless the lessor is
+ * primary. Scheduling a lease takes O(log n). Guarded by the lessor's lock.
+ */
+final class LeaseSchedule {
+    private static final long NANOS_PER_SECOND = 1_000_000_000L;
+
+    /** How many leases may expire per second on a new primary. It postpones the others. */
+    private static final int EXPIRIES_PER_SECOND = 750;
+
+    /** With fewer leases, a new primary does not postpone any. */
+    private static final int SPREAD_FROM_LEASES = 1000;
+
+    private final LessorOptions options;
+    private final LeaseHeap expiries = new LeaseHeap();
+    private final LeaseHeap checkpoints = new LeaseHeap();
+
+    LeaseSchedule(LessorOptions options) {
+        this.options = options;
+    }
+
+    /** Call this after {@link Lease#refresh}. */
+    void scheduleExpiry(Lease lease) {
+        expiries.set(lease.id, lease.expiryNanos);
+    }
+
+    void scheduleCheckpoint(Lease lease, long nowNanos) {
+        long interval = options.checkpointIntervalNanos();
+        if (interval <= 0) {
+            return;
+        }
+        if (lease.lifetimeSeconds() * NANOS_PER_SECOND > interval) {
+            checkpoints.set(lease.id, Lease.later(nowNanos, interval));
+        }
+    }
+
+    void remove(long id) {
+        expiries.remove(id);
+        checkpoints.remove(id);
+    }
+
+    void clear() {
+        expiries.clear();
+        checkpoints.clear();
+    }
+
+    /**
+     * After a change of leader, many leases may expire at the same time. At most 750 per second
+     * keep their time; the others get more.
+     */
+    void spreadExpiries(Collection<Lease> leases, long extendNanos, long nowNanos) {
+        if (leases.size() < SPREAD_FROM_LEASES) {
+            return;
+        }
+        List<Lease> byExpiry = new ArrayList<>(leases);
+        byExpiry.sort(
+                Comparator.<Lease>comparingLong(lease -> lease.expiryNanos)
+                        .thenComparingLong(lease -> lease.id));
+        long windowStart = byExpiry.getFirst().remainingNanos(nowNanos);
+        long windowEnd = Lease.later(windowStart, NANOS_PER_SECOND);
+        long inWindow = 0;
+        for (Lease lease : byExpiry) {
+            long remaining = lease.remainingNanos(nowNanos);
+            if (remaining > windowEnd) {
+                windowStart = remaining;
+                windowEnd = Lease.later(windowStart, NANOS_PER_SECOND);
+                inWindow = 1;
+                continue;
+            }
+            inWindow++;
+            if (inWindow <= EXPIRIES_PER_SECOND) {
+                continue;
+            }
+            // The n-th lease of a window is due n / 750 s after the window's start.
+            long delay =
+                    (long) ((double) NANOS_PER_SECOND * inWindow / EXPIRIES_PER_SECOND)
+                            - (remaining - windowStart);
+            windowEnd = Lease.later(windowStart, delay);
+            lease.refresh(nowNanos, Lease.later(delay, extendNanos));
+            scheduleExpiry(lease);
+            scheduleCheckpoint(lease, nowNanos);
+        }
+    }
+
+    /** How long nothing is due; {@link Long#MAX_VALUE} if there is no end. */
+    long idleNanos(long nowNanos) {
+        long due = Math.min(expiries.earliestTime(), checkpoints.earliestTime());
+        return due == Long.MAX_VALUE ? due : Math.max(0, due - nowNanos);
+    }
+
+    /** Marks the leases as reported. The longest overdue comes first. */
+    List<Long> dueForRevocation(Map<Long, Lease> leases, long nowNanos) {
+        List<Long> expired = new ArrayList<>();
+        while (expiries.earliestTime() <= nowNanos && expired.size() < options.revokesPerRound()) {
+            long id = expiries.earliestId();
+            expired.add(id);
+            Lease lease = leases.get(id);
+            if (lease != null) {
+                lease.isReportedExpired = true;
+            }
+            // We report the lease again if it is not revoked by then. The time must be after now,
+            // or this loop would find the lease again.
+            expiries.set(id, Lease.later(nowNanos, Math.max(1, options.expiredRetryNanos())));
+        }
+        return expired;
+    }
+
+    /** Notes in each of the leases that its checkpoint was asked for. */
+    List<LeaseCheckpoint> dueForCheckpoint(Map<Long, Lease> leases, long nowNanos) {
+        List<LeaseCheckpoint> due = new ArrayList<>();
+        while (checkpoints.earliestTime() <= nowNanos
+                && due.size() < LessorOptions.CHECKPOINTS_PER_ROUND) {
+            long id = checkpoints.earliestId();
+            checkpoints.remove(id);
+            Lease lease = leases.get(id);
+            if (lease == null || lease.isExpired(nowNanos)) {
+                continue;
+            }
+            // Applying the checkpoint sets the next time again. But there may be none, if the lease
+            // was just renewed or the proposal gets lost.
+            scheduleCheckpoint(lease, nowNanos);
+            long remaining = Math.ceilDiv(lease.remainingNanos(nowNanos), NANOS_PER_SECOND);
+            if (remaining < lease.ttlSeconds) {
+                lease.checkpointAskedNanos = nowNanos;
+                due.add(new LeaseCheckpoint(id, remaining));
+            }
+        }
+        return due;
+    }
+}
