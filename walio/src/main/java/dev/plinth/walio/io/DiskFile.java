@@ -98,6 +98,16 @@ public interface DiskFile extends AutoCloseable {
     FileStatus status() throws IOException;
 
     /**
+     * Whether only this descriptor keeps the file alive: it has no name, and no process has opened
+     * or mapped it through another descriptor. Truncating it then does only what closing would.
+     *
+     * @throws PosixException if that cannot be known, as on a network or overlay file system
+     */
+    default boolean isLastReference() throws IOException {
+        throw new PosixException("fcntl", path(), Errno.EOPNOTSUPP.number());
+    }
+
+    /**
      * Tries to take a lock without waiting. Returns false if another holder has it. For a {@code
      * flock}, a second call converts the lock.
      */

@@ -178,6 +178,10 @@ final class LinuxCalls {
         return (int) FCNTL.callWith(argument, fd, command, argument.address(), 0);
     }
 
+    static int fcntl(int fd, int command, int argument) {
+        return (int) FCNTL.call(fd, command, argument, 0);
+    }
+
     static long mmap(long length, int protection, int flags, int fd, long position) {
         return MMAP.callWith(MemorySegment.NULL, 0, length, protection, flags, fd, position, 0);
     }

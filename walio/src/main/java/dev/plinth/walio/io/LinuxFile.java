@@ -288,6 +288,11 @@ final class LinuxFile implements DiskFile {
     }
 
     @Override
+    public boolean isLastReference() throws IOException {
+        return FileReferences.isLast(fd(), path);
+    }
+
+    @Override
     public boolean tryLock(LockKind kind) throws IOException {
         while (setLock(kind, false) < 0) {
             int errno = LinuxCalls.errno();

@@ -23,6 +23,7 @@ import java.util.Set;
 import java.util.function.IntUnaryOperator;
 import java.util.random.RandomGenerator;
 import java.util.random.RandomGeneratorFactory;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -433,6 +434,24 @@ public final class SimulatedDisk implements Disk {
 
     void closed(SimulatedFile file) {
         openFiles.remove(file);
+    }
+
+    /** A name that a crash could bring back counts, since this model orders no changes. */
+    boolean hasOneReference(Inode.File file) {
+        return openFiles.stream().filter(open -> open.refersTo(file)).count() == 1
+                && !leadsTo(root, file)
+                && pendingNames.stream()
+                        .flatMap(change -> change.entries.stream())
+                        .noneMatch(entry -> leadsTo(entry.inode, file));
+    }
+
+    private static boolean leadsTo(@Nullable Inode from, Inode.File file) {
+        return from instanceof Inode.Directory directory
+                ? Stream.of(directory.entries, directory.durableEntries)
+                        .flatMap(names -> names.values().stream())
+                        .distinct()
+                        .anyMatch(inode -> leadsTo(inode, file))
+                : from == file;
     }
 
     FileStatus status(Inode inode) {

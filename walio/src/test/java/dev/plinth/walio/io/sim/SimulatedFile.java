@@ -201,6 +201,18 @@ final class SimulatedFile implements DiskFile {
     }
 
     @Override
+    public boolean isLastReference() {
+        requireOpen();
+        synchronized (disk.lock) {
+            return inode.mappings.isEmpty() && disk.hasOneReference(inode);
+        }
+    }
+
+    boolean refersTo(Inode other) {
+        return inode == other;
+    }
+
+    @Override
     public boolean tryLock(LockKind kind) {
         requireOpen();
         synchronized (disk.lock) {

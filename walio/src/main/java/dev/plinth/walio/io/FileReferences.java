@@ -1,0 +1,63 @@
+package dev.plinth.walio.io;
+
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
+import java.util.Set;
+
+/** Asks the kernel who else can reach an open file. See {@link DiskFile#isLastReference}. */
+final class FileReferences {
+    /**
+     * Ext4, XFS, Btrfs and tmpfs. Elsewhere, the kernel may not see all users: those on other
+     * machines, or the mappings of the file below an overlay.
+     */
+    private static final Set<Long> LOCAL_TYPES =
+            Set.of(0xEF53L, 0x5846_5342L, 0x9123_683EL, 0x0102_1994L);
+
+    private static final int STATX_NLINK = 4;
+    private static final int STATX_NLINK_OFFSET = 16;
+    private static final int F_SETSIG = 10;
+    private static final int F_SETLEASE = 1024;
+    private static final int SIGURG = 23;
+
+    private FileReferences() {}
+
+    static boolean isLast(int fd, Path path) throws PosixException {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment status = arena.allocate(LinuxDisk.STATUS_BYTES_MAX, Long.BYTES);
+            check("fstatfs", path, LinuxCalls.fstatfs(fd, status));
+            if (!LOCAL_TYPES.contains(status.get(JAVA_LONG, 0) & 0xffff_ffffL)) {
+                throw new PosixException("fcntl", path, Errno.EOPNOTSUPP.number());
+            }
+            MemorySegment noName = arena.allocate(1);
+            check(
+                    "statx",
+                    path,
+                    LinuxCalls.statx(fd, noName, LinuxCalls.AT_EMPTY_PATH, STATX_NLINK, status));
+            if ((status.get(JAVA_INT, 0) & STATX_NLINK) == 0
+                    || status.get(JAVA_INT, STATX_NLINK_OFFSET) != 0) {
+                return false;
+            }
+        }
+        // An open through /proc during the lease sends a signal. The usual SIGIO would end the
+        // process, and this one is ignored. The end of a lease resets the choice.
+        check("fcntl", path, LinuxCalls.fcntl(fd, F_SETSIG, SIGURG));
+        // The kernel refuses a write lease while another descriptor or its mapping exists.
+        int result = LinuxCalls.fcntl(fd, F_SETLEASE, LinuxCalls.F_WRLCK);
+        if (result < 0 && LinuxCalls.errno() == Errno.EAGAIN.number()) {
+            return false;
+        }
+        check("fcntl", path, result);
+        check("fcntl", path, LinuxCalls.fcntl(fd, F_SETLEASE, LinuxCalls.F_UNLCK));
+        return true;
+    }
+
+    private static void check(String call, Path path, int result) throws PosixException {
+        if (result < 0) {
+            throw new PosixException(call, path, LinuxCalls.errno());
+        }
+    }
+}
