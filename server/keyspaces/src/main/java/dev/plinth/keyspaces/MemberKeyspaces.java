@@ -9,6 +9,8 @@ import dev.plinth.keyspaces.links.sockets.KeyspacePaths;
 import dev.plinth.keyspaces.members.MembersPort;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.keyspaces.replica.Replicas;
+import dev.plinth.keyspaces.replica.Trash;
+import dev.plinth.keyspaces.replica.TrashingDisk;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -68,7 +70,10 @@ final class MemberKeyspaces implements AutoCloseable {
         member.serve(PeerRoute.CATALOG, exchange -> HttpPeers.serve(view(), exchange));
         KeyspaceAdmin admin =
                 new KeyspaceAdmin(
-                        around.config(), around.disk(), member.services(), this::forAdmin);
+                        around.config(),
+                        new TrashingDisk(around.disk(), this::trash),
+                        member.services(),
+                        this::forAdmin);
         admin.attach(member::serve);
         member.opened().parts().onClose("transfers of keyspaces", admin);
     }
@@ -116,6 +121,11 @@ final class MemberKeyspaces implements AutoCloseable {
         } catch (StartException e) {
             throw new IllegalStateException(e.getMessage(), e);
         }
+    }
+
+    private @Nullable Trash trash() {
+        RunningKeyspaces started = running;
+        return started == null ? null : started.replicas().trash();
     }
 
     private @Nullable Entrance entrance() {

@@ -11,7 +11,6 @@ import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.keyspaces.members.MembersPort;
 import dev.plinth.keyspaces.memory.KeyspaceEngines;
 import dev.plinth.keyspaces.replica.MemberReplicas;
-import dev.plinth.keyspaces.replica.Replicas;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -35,7 +34,7 @@ import java.util.concurrent.TimeUnit;
  */
 record RunningKeyspaces(
         KeyspaceControl control,
-        Replicas replicas,
+        MemberReplicas replicas,
         KeyspaceEngines engines,
         Entrance entrance,
         RunningParts parts) {

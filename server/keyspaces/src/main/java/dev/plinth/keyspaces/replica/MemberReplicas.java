@@ -29,6 +29,7 @@ import dev.plinth.server.state.storage.FoundLog;
 import dev.plinth.server.state.storage.WalFiles;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.walio.WalObserver;
+import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.LostPages;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -45,6 +46,7 @@ import org.jspecify.annotations.Nullable;
 public final class MemberReplicas implements Replicas, AutoCloseable {
     private final ReplicaSurroundings shared;
     private final Surroundings main;
+    private final Trash trash;
     private final Runnable stopThreads;
     private final ReplicaFolders folders;
     private final WarningLimit warnings;
@@ -93,7 +95,19 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
      */
     public MemberReplicas(ReplicaSurroundings shared, Runnable stopThreads) throws StartException {
         this.shared = shared;
-        this.main = shared.main();
+        Surroundings own = shared.main();
+        Trash made =
+                Trash.on(
+                        shared.threads(),
+                        own.disk(),
+                        ReplicaFolders.parents(own.dir()),
+                        own.clock(),
+                        own.log());
+        this.trash = made;
+        Disk disk = new TrashingDisk(own.disk(), () -> made);
+        this.main =
+                new Surroundings(
+                        own.config(), own.dir(), disk, own.clock(), own.metrics(), own.log());
         this.stopThreads = stopThreads;
         this.folders = new ReplicaFolders(main);
         this.warnings = new WarningLimit(main.clock(), main.log());
@@ -106,6 +120,10 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                         "cannot force new clusters for the keyspaces: " + e.getMessage(), e);
             }
         }
+    }
+
+    public Trash trash() {
+        return trash;
     }
 
     /** Call this when the main store's cluster version may have changed. One thread. */
@@ -352,6 +370,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     @Override
     public void close() {
         running.values().forEach(Replica::close);
+        trash.close();
         stopThreads.run();
     }
 }

@@ -77,6 +77,11 @@ final class ReplicaFolders {
         log = main.log();
     }
 
+    /** The folders below which all files of replicas are. */
+    static List<Path> parents(DataDir main) {
+        return List.of(main.root().resolve(FOLDER), main.wal().resolve(FOLDER));
+    }
+
     Path directory(Keyspace keyspace) {
         String name = keyspace.name() + "." + MemberIds.text(keyspace.clusterId());
         if (!NAME.matcher(name).matches()) {

@@ -1,0 +1,194 @@
+package dev.plinth.keyspaces.replica;
+
+import static dev.plinth.keyspaces.replica.Trash.PAUSE_NANOS;
+import static dev.plinth.keyspaces.replica.Trash.STEP_BYTES;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.testing.QuietLog;
+import dev.plinth.server.testing.TestClock;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.Errno;
+import dev.plinth.walio.io.Mapping;
+import dev.plinth.walio.io.OpenFlag;
+import dev.plinth.walio.io.sim.CallKind;
+import dev.plinth.walio.io.sim.SimulatedDisk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+class TrashTest {
+    private static final Path FOLDER = Path.of("/data");
+    private static final Path FILE = FOLDER.resolve("db");
+    private static final int STEPS = 4;
+    private static final int BYTES = (int) (STEPS * STEP_BYTES);
+
+    private final SimulatedDisk real = new SimulatedDisk();
+    private long nanos;
+    private final Trash trash =
+            new Trash(
+                    real,
+                    List.of(FOLDER, Path.of("/absent")),
+                    TestClock.ofNanos(() -> nanos),
+                    _ -> () -> {},
+                    new RunningParts(QuietLog.create()));
+    private final Disk disk = new TrashingDisk(real, () -> trash);
+
+    @BeforeEach
+    void write() throws IOException {
+        real.putDurableFile(FILE, new byte[BYTES]);
+    }
+
+    private void delete() throws IOException {
+        disk.unlink(FILE);
+        disk.syncDirectory(FOLDER);
+    }
+
+    /** Gives it turns for this time. Returns whether it still has a file. */
+    private boolean isBusyAfter(int pauses) {
+        for (int i = 0; i < pauses; i++) {
+            assertThat(trash.doWork()).isZero();
+            assertThat(trash.doWork()).isZero();
+            nanos += PAUSE_NANOS;
+        }
+        return trash.idleNanosMax() != Long.MAX_VALUE;
+    }
+
+    private void requireFreedInSteps() {
+        assertThat(isBusyAfter(STEPS - 1)).isTrue();
+        assertThat(isBusyAfter(1)).isFalse();
+        assertThat(real.openFileCount()).isZero();
+    }
+
+    private void leaveFree(long bytes) throws IOException {
+        real.putDurableFile(FOLDER.resolve("other"), new byte[BYTES]);
+        real.faults().capacity(BYTES + bytes);
+    }
+
+    @Test
+    void deletedFileIsGoneAtOnceAndFreedInSteps() throws IOException {
+        delete();
+        assertThat(real.list(FOLDER)).isEmpty();
+        requireFreedInSteps();
+    }
+
+    @Test
+    void replacedFileIsFreedInStepsAndItsSuccessorIsWhole() throws IOException {
+        real.putDurableFile(FOLDER.resolve("new"), new byte[BYTES + 1]);
+        disk.rename(FOLDER.resolve("new"), FILE);
+        disk.syncDirectory(FOLDER);
+        requireFreedInSteps();
+        assertThat(real.content(FILE)).hasSize(BYTES + 1);
+    }
+
+    @Test
+    void smallFileIsNotKept() throws IOException {
+        real.putDurableFile(FILE, new byte[(int) STEP_BYTES]);
+        delete();
+        assertThat(real.openFileCount()).isZero();
+    }
+
+    @Test
+    void fileStaysWholeIfItsRemovalFails() throws IOException {
+        real.faults().fail(CallKind.REMOVE, 1, Errno.EIO);
+        assertThatThrownBy(this::delete).isInstanceOf(IOException.class);
+        assertThat(real.openFileCount()).isZero();
+        assertThat(real.content(FILE)).hasSize(BYTES);
+    }
+
+    @Test
+    void fileStaysWholeWhileItIsOpenOrMapped() throws IOException {
+        Mapping mapping;
+        try (DiskFile reader = real.open(FILE, 0, OpenFlag.READ)) {
+            delete();
+            assertThat(isBusyAfter(2 * STEPS)).isTrue();
+            assertThat(reader.size()).isEqualTo(BYTES);
+            mapping = reader.map(0, BYTES, false);
+        }
+        try (mapping) {
+            assertThat(isBusyAfter(2 * STEPS)).isTrue();
+        }
+        requireFreedInSteps();
+    }
+
+    @Test
+    void fileThatStaysInUseIsLeftToItsUser() throws IOException {
+        try (DiskFile reader = real.open(FILE, 0, OpenFlag.READ)) {
+            delete();
+            nanos += Trash.PATIENCE_NANOS;
+            assertThat(isBusyAfter(1)).isFalse();
+            assertThat(reader.size()).isEqualTo(BYTES);
+        }
+        assertThat(real.openFileCount()).isZero();
+    }
+
+    @Test
+    void failedStepFreesTheRest() throws IOException {
+        delete();
+        real.faults().fail(CallKind.TRUNCATE, 1, Errno.EIO);
+        assertThat(isBusyAfter(1)).isFalse();
+        assertThat(real.openFileCount()).isZero();
+    }
+
+    @Test
+    void largeBacklogIsFreedWithoutPauses() throws IOException {
+        delete();
+        leaveFree(BYTES);
+        assertThat(trash.doWork()).isOne();
+        assertThat(trash.doWork()).isOne();
+    }
+
+    @Test
+    void everythingIsFreedBeforeKeyspacesWouldRefusePuts() throws IOException {
+        delete();
+        leaveFree(BYTES / 5);
+        assertThat(isBusyAfter(1)).isFalse();
+        disk.unlink(FOLDER.resolve("other"));
+        assertThat(real.openFileCount()).isZero();
+    }
+
+    @Test
+    void descriptorsAreLimitedAndEndWithTheTrash() throws IOException {
+        for (int i = 0; i <= Trash.FILES_MAX; i++) {
+            real.putDurableFile(FILE, new byte[(int) STEP_BYTES + 1]);
+            delete();
+        }
+        assertThat(real.openFileCount()).isEqualTo(Trash.FILES_MAX);
+        trash.close();
+        write();
+        delete();
+        assertThat(real.openFileCount()).isZero();
+    }
+
+    @Test
+    @Timeout(20)
+    void filesOfADeletedReplicaShrinkOnTheSharedThreads() throws Exception {
+        Keyspace shop = TestHost.keyspace("shop", 0xabc, 2479, 0);
+        try (TestHost host =
+                new TestHost(real, FOLDER, new ConcurrentHashMap<>(), "--wal-dir=/logs")) {
+            host.replicas.prepare(shop, 1);
+            List<Path> files =
+                    List.of(
+                            host.replicas.directory(shop).resolve("member/snap/large"),
+                            Path.of("/logs/keyspaces/shop.abc.1/large"));
+            for (Path file : files) {
+                real.putDurableFile(file, new byte[BYTES]);
+            }
+            CountDownLatch shrunk = new CountDownLatch(1);
+            int cuts = files.size() * (STEPS - 1);
+            real.faults()
+                    .stall(CallKind.TRUNCATE, path -> path.endsWith("large"), cuts, shrunk::countDown);
+            host.replicas.delete(shop.clusterId());
+            shrunk.await();
+        }
+        assertThat(real.openFileCount()).isZero();
+    }
+}
