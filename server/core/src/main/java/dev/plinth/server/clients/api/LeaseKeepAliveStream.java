@@ -269,6 +269,11 @@ final class LeaseKeepAliveStream implements Call.Handler {
             }
         }
 
+        @Override
+        public void fail(Status status) {
+            close(status);
+        }
+
         private synchronized void close(Status status) {
             if (!closed) {
                 closed = true;

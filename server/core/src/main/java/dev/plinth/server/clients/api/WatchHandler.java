@@ -158,7 +158,7 @@ final class WatchHandler implements Call.Handler {
             WatchHub hub = context.state().store().watchHub();
             this.stream = party == null ? hub.open(this) : hub.open(this, party.user(), party);
             this.outbox =
-                    new WatchOutbox(call, context, party, sendTimes, stream::resume, this::abort);
+                    new WatchOutbox(call, context, party, sendTimes, stream::resume, this::fail);
             streams.add(1);
         }
 
@@ -168,11 +168,12 @@ final class WatchHandler implements Call.Handler {
         void start(boolean wantsLeader) {
             observers.opened(this);
             if (wantsLeader) {
-                leaveLeaderWatch = leaderWatch.join(() -> abort(EtcdError.NO_LEADER.status()));
+                leaveLeaderWatch = leaderWatch.join(() -> fail(EtcdError.NO_LEADER.status()));
             }
         }
 
-        private void abort(Status status) {
+        @Override
+        public void fail(Status status) {
             // At once, so that nothing follows a message that was lost.
             outbox.end(status);
             withHub(this::leave);
@@ -218,6 +219,7 @@ final class WatchHandler implements Call.Handler {
         public void refuse(RefusedException reason) {
             refuse(ErrorMapping.rendered(reason));
             report(request.getCreateRequest(), null, ErrorMapping.status(reason));
+            request = WatchRequest.getDefaultInstance();
             sendAndReadOn();
         }
 
@@ -274,6 +276,7 @@ final class WatchHandler implements Call.Handler {
         }
 
         private void sendAndReadOn() {
+            dropRequest();
             outbox.wake();
             outbox.readNextRequest();
         }

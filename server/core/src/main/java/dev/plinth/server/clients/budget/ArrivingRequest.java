@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Those first bytes are charged too, and a request is refused if too many of them wait. Messages
  * on streams are charged as they arrive, but neither wait nor are refused, because a lease must not
- * expire just because others send a lot.
+ * expire just because others send a lot. Only a keyspace's long ones need {@link #checkRoom}.
  *
  * <p>A client can freeze or vanish after it got the memory, and its connection may then stay open
  * for hours. So a request that stops arriving gives its memory to those that wait. It can still be
@@ -129,7 +129,17 @@ public final class ArrivingRequest extends Reservation {
         arrivedBytes += bytes;
         if (!isCovered && !chargeUnreserved(bytes) && owner != null) {
             end();
-            owner.refuse(memory.refusal(Use.REQUESTS, length, "but too many wait already"));
+            owner.refuse(tooManyWait(length));
+        }
+    }
+
+    /**
+     * Refuses a message on a stream if too many bytes have no reservation. Its own stay charged,
+     * because its buffers may stay until the client reads the refusal.
+     */
+    public void checkRoom() throws RefusedException {
+        if (!memory.fitsUnreserved(0)) {
+            throw tooManyWait(length);
         }
     }
 

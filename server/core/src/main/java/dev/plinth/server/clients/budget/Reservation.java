@@ -93,6 +93,22 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         return true;
     }
 
+    /** Like {@link #tryOverdrawTo}, for a request that is on the heap already. */
+    public void holdArrived(long bytes) throws RefusedException {
+        if (!tryOverdrawTo(bytes)) {
+            throw tooManyWait(bytes);
+        }
+    }
+
+    final RefusedException tooManyWait(long bytes) {
+        return memory.refusal(use, bytes, "but too many wait already");
+    }
+
+    /** What it has from the pool now. */
+    public long heldBytes() {
+        return Math.max(held, 0);
+    }
+
     private void overdraw(long bytes) {
         if (bytes != overdrawn) {
             long more = bytes - OVERDRAWN.getAndSet(this, bytes);

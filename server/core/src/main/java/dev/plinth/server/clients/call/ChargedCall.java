@@ -80,6 +80,9 @@ public final class ChargedCall implements Call.Listener {
                 ended();
                 throw fault;
             }
+            if (inner instanceof Receiver receiver) {
+                receiver.limitAsTenant();
+            }
         }
         return this;
     }

@@ -2,12 +2,24 @@ package dev.plinth.server.clients.call;
 
 import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.Reservation;
+import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.rpc.Call;
+import dev.plinth.server.state.result.RefusedException;
+import io.grpc.Status;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Receives the requests of a call, and charges them to the memory budget while they arrive. */
+/**
+ * Receives the requests of a call, and charges them to the memory budget while they arrive.
+ *
+ * <p>A tenant also pays for a complete request that this does not cover: one on a stream, one that
+ * was compressed, or one that has lost its memory. Thousands of them could wait on the heap.
+ */
 public abstract class Receiver extends TurnTaker {
+    /** The charge for a tenant's open call covers so much of its request. */
+    private static final int TENANT_FREE_BYTES = 4 << 10;
+
     private final MemoryBudget memory;
 
     /** Null until a request is large enough to be charged. */
@@ -16,9 +28,28 @@ public abstract class Receiver extends TurnTaker {
     /** Goes on with a request that waits for its turn to arrive; otherwise null. */
     private @Nullable Runnable arrival;
 
+    /** The part of a tenant's latest request that {@link #arriving} does not cover. */
+    private volatile @Nullable Reservation uncovered;
+
+    /** The length of the latest request on the wire; -1 if the call has no socket. */
+    private int announcedBytes = -1;
+
+    private boolean isOfTenant;
+    private boolean isRefused;
+
     protected Receiver(Call call, MemoryBudget memory) {
         super(call);
         this.memory = memory;
+    }
+
+    /** Call this before the first request. */
+    final void limitAsTenant() {
+        isOfTenant = memory.isBounded();
+    }
+
+    /** Ends the whole call. */
+    public void fail(Status status) {
+        call.close(status);
     }
 
     /** Who is told how a wait for memory ends; null if the requests of this call never wait. */
@@ -28,6 +59,7 @@ public abstract class Receiver extends TurnTaker {
 
     @Override
     public final Call.Memory announced(int length, @Nullable LongSupplier connectionBytes) {
+        announcedBytes = length;
         boolean isSmall = length <= ArrivingRequest.SMALL_BYTES;
         if (arriving == null && !isSmall && memory.isBounded()) {
             arriving = new ArrivingRequest(memory, owner());
@@ -97,9 +129,22 @@ public abstract class Receiver extends TurnTaker {
 
     @Override
     public final void arrived(int bytes) {
-        if (arriving != null) {
-            arriving.received(bytes);
+        if (arriving == null) {
+            return;
         }
+        arriving.received(bytes);
+        if (isOfTenant && !isRefused && owner() == null && announcedBytes > TENANT_FREE_BYTES) {
+            try {
+                arriving.checkRoom();
+            } catch (RefusedException reason) {
+                refuseCall(reason);
+            }
+        }
+    }
+
+    private void refuseCall(RefusedException reason) {
+        isRefused = true;
+        fail(ErrorMapping.status(reason));
     }
 
     @Override
@@ -107,7 +152,37 @@ public abstract class Receiver extends TurnTaker {
         if (arriving != null) {
             arriving.read();
         }
-        received(array, offset, length);
+        if (!isRefused && (!isOfTenant || covers(length))) {
+            received(array, offset, length);
+        }
+    }
+
+    /** Returns false if the call was refused. */
+    private boolean covers(int length) {
+        // The gateway charges the body of a unary call itself.
+        boolean isCharged = announcedBytes < 0 && owner() != null;
+        long bytes = length - (arriving == null ? 0 : arriving.heldBytes());
+        if (isCharged || bytes <= TENANT_FREE_BYTES) {
+            return true;
+        }
+        dropRequest();
+        Reservation own = new Reservation(memory, MemoryBudget.Use.REQUESTS);
+        uncovered = own;
+        try {
+            own.holdArrived(bytes);
+            return true;
+        } catch (RefusedException reason) {
+            refuseCall(reason);
+            return false;
+        }
+    }
+
+    /** A stream calls this when it no longer keeps its latest request. Any thread. */
+    protected final void dropRequest() {
+        Reservation own = uncovered;
+        if (own != null) {
+            own.close();
+        }
     }
 
     /** Takes over a complete request. */
@@ -118,6 +193,7 @@ public abstract class Receiver extends TurnTaker {
         if (arriving != null) {
             arriving.close();
         }
+        dropRequest();
     }
 
     @Override
@@ -126,5 +202,6 @@ public abstract class Receiver extends TurnTaker {
         if (arriving != null) {
             arriving.end();
         }
+        dropRequest();
     }
 }

@@ -66,10 +66,6 @@ public abstract class SingleRequest extends Receiver implements Pace {
     /** Runs the method, and ends the call if that throws. */
     protected abstract void start();
 
-    public void fail(Status status) {
-        call.close(status);
-    }
-
     @Override
     protected final void received(byte[] bytes, int start, int count) {
         if (length >= 0) {

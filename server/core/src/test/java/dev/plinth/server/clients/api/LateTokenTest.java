@@ -3,7 +3,9 @@ package dev.plinth.server.clients.api;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
@@ -19,6 +21,8 @@ import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,6 +30,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Calls with a token that this member learns of only later. The apply loop then continues them, and
@@ -132,5 +138,86 @@ final class LateTokenTest {
         applyTheRest();
         assertThat(memory.chargedBytes(Use.WATCHES)).isZero();
         assertThat(around.timer.shutdownNow()).as("progress notifications").isEmpty();
+    }
+
+    private FakeCall open(MethodDescriptor<?, ?> method) {
+        FakeCall call = new FakeCall(method, headers);
+        call.listener = around.handler(method).start(call);
+        return call;
+    }
+
+    /** The request announces only 200 bytes, like one that is compressed. */
+    private FakeCall sendLongKey(boolean isWatch) {
+        ByteString key = ByteString.copyFrom(new byte[100_000]);
+        WatchCreateRequest.Builder create = WatchCreateRequest.newBuilder().setKey(key);
+        MessageLite request =
+                isWatch
+                        ? WatchRequest.newBuilder().setCreateRequest(create).build()
+                        : RangeRequest.newBuilder().setKey(key).build();
+        FakeCall call = open(isWatch ? WatchGrpc.getWatchMethod() : KVGrpc.getRangeMethod());
+        var _ = call.listener.announced(200, null);
+        call.listener.arrived(200);
+        byte[] bytes = request.toByteArray();
+        call.listener.message(bytes, 0, bytes.length);
+        if (!call.hasEnded()) {
+            call.listener.halfClosed();
+        }
+        return call;
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void longRequestsThatWaitStayWithinTheBudgetOfAKeyspace(boolean isWatch) {
+        around.becomeKeyspace();
+        List<FakeCall> calls = new ArrayList<>();
+        for (int i = 0; i < 30; i++) {
+            calls.add(sendLongKey(isWatch));
+        }
+        assertThat(member.late.size()).isBetween(3, 10);
+        assertThat(calls.getLast().end().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+
+        calls.forEach(FakeCall::cancel);
+        assertThat(memory.chargedBytes(Use.REQUESTS)).isZero();
+    }
+
+    @Test
+    void longWatchRequestIsChargedOnlyUntilItIsAnswered() {
+        around.becomeKeyspace();
+        FakeCall call = sendLongKey(true);
+        assertThat(memory.chargedBytes(Use.REQUESTS)).isGreaterThan(100_000);
+        applyTheRest();
+        assertThat(call.sent).isEqualTo(1);
+        assertThat(memory.chargedBytes(Use.REQUESTS)).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void unfinishedMessagesOnStreamsAreRefusedOnlyInAKeyspace(boolean isKeyspace) {
+        if (isKeyspace) {
+            around.becomeKeyspace();
+        }
+        for (var method :
+                List.of(
+                        WatchGrpc.getWatchMethod(),
+                        LeaseGrpc.getLeaseKeepAliveMethod(),
+                        KVGrpc.getRangeStreamMethod())) {
+            FakeCall first = begin(method, 400_000);
+            FakeCall second = begin(method, 400_000);
+            FakeCall usual = begin(method, 2000);
+            assertThat(first.hasEnded()).isFalse();
+            assertThat(second.hasEnded()).isEqualTo(isKeyspace);
+            assertThat(usual.hasEnded()).isFalse();
+            List.of(first, second, usual).forEach(FakeCall::cancel);
+            assertThat(memory.chargedBytes(Use.REQUESTS)).isZero();
+        }
+    }
+
+    /** Sends all of a message but its last byte. */
+    private FakeCall begin(MethodDescriptor<?, ?> method, int length) {
+        FakeCall call = open(method);
+        var _ = call.listener.announced(length, () -> 0);
+        call.listener.arrived(length - 2);
+        call.listener.arrived(1);
+        return call;
     }
 }

@@ -24,6 +24,7 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.StoreMemory;
+import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.call.Measurements;
@@ -35,9 +36,11 @@ import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.versions.Downgrades;
 import dev.plinth.server.replication.versions.Upgrades;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.shared.threads.CallThreads;
 import dev.plinth.server.state.apply.AlarmStore;
@@ -227,6 +230,11 @@ final class ServiceSurroundings implements AutoCloseable {
 
     /** Starts a call to the services, and sends its first request. */
     FakeCall start(FakeCall call, byte[] request) {
+        call.start(handler(call.method()), request);
+        return call;
+    }
+
+    Call.Handler handler(MethodDescriptor<?, ?> method) {
         if (methods == null) {
             methods =
                     new MethodTable(
@@ -234,8 +242,16 @@ final class ServiceSurroundings implements AutoCloseable {
                             _ -> Meter.NONE,
                             Integer.MAX_VALUE);
         }
-        call.start(methods.find(call.method()).handler(), request);
-        return call;
+        return methods.find(method).handler();
+    }
+
+    /** Adds a tenant's limits, with room for any number of calls. Do this before the first one. */
+    void becomeKeyspace() {
+        MemoryShare share = new MemoryShare();
+        share.of(MemoryShare.Kind.CALLS).outOf(() -> Integer.MAX_VALUE);
+        MemberState state = context.state();
+        state.memory()
+                .limitTenant(new TenantMemory(state.auth(), state.alarms(), store.quotas(), share));
     }
 
     FakeCall call(MethodDescriptor<?, ?> method, Headers headers, MessageLite request) {
