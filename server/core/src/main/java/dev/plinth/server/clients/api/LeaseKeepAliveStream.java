@@ -164,7 +164,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
             long id = leaseId;
             long revision = store.currentRevision();
             callers.identify(
-                    call,
+                    this,
                     caller -> {
                         user = caller.user();
                         auth.checkUser(caller);

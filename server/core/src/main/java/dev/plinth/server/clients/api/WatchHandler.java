@@ -295,7 +295,7 @@ final class WatchHandler implements Call.Handler {
             }
             ByteString key = request.getKey().isEmpty() ? KeyBytes.ZERO : request.getKey();
             callers.identify(
-                    call,
+                    this,
                     caller -> {
                         context.state().auth().checkRead(caller, key, request.getRangeEnd());
                         add(request, key, caller.user());

@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,7 +65,7 @@ public final class Callers {
             call.leave(/* isMeasured= */ false);
         }
         identify(
-                call.call(),
+                call,
                 caller -> {
                     call.madeBy(caller.user());
                     action.run(caller);
@@ -111,10 +112,10 @@ public final class Callers {
     }
 
     /** Runs the action, immediately or on another thread, or reports the error. */
-    public void identify(Call call, Action action, Refusal refusal) {
+    public void identify(TurnTaker call, Action action, Refusal refusal) {
         Caller caller;
         try {
-            caller = known(call);
+            caller = known(call.call());
         } catch (RefusedException refused) {
             refusal.refuse(refused);
             return;
@@ -123,29 +124,53 @@ public final class Callers {
             run(action, caller, refusal);
             return;
         }
-        String token = Objects.requireNonNull(token(call.headers()));
-        member.awaitApplied(
-                auth.tokens().index(token),
-                waitNanos,
-                new Barrier() {
-                    @Override
-                    public void passed() {
-                        try {
-                            background.execute(() -> lookUpLate(token, action, refusal));
-                        } catch (RejectedExecutionException _) {
-                            refusal.refuse(RefusedException.of(EtcdError.STOPPED));
-                        }
-                    }
+        String token = Objects.requireNonNull(token(call.call().headers()));
+        TokenWait wait = new TokenWait(new Waiter(token, action, refusal));
+        call.endsTokenWaitWith(() -> wait.refuse(EtcdError.REQUEST_CANCELED));
+        member.awaitApplied(auth.tokens().index(token), waitNanos, wait);
+    }
 
-                    @Override
-                    public void failed(RefusedException reason) {
-                        refusal.refuse(RefusedException.of(EtcdError.INVALID_AUTH_TOKEN));
-                    }
-                });
+    private record Waiter(String token, Action action, Refusal refusal) {}
+
+    /**
+     * The member keeps this until the timeout. So it lets go of a call that ends, whose request is
+     * no longer charged: anybody could fill the heap with those and a made-up token.
+     */
+    private final class TokenWait implements Barrier {
+        private final AtomicReference<@Nullable Waiter> waiter;
+
+        TokenWait(Waiter first) {
+            waiter = new AtomicReference<>(first);
+        }
+
+        @Override
+        public void passed() {
+            Waiter own = waiter.getAndSet(null);
+            if (own == null) {
+                return;
+            }
+            try {
+                background.execute(() -> lookUpLate(own.token(), own.action(), own.refusal()));
+            } catch (RejectedExecutionException _) {
+                own.refusal().refuse(RefusedException.of(EtcdError.STOPPED));
+            }
+        }
+
+        @Override
+        public void failed(RefusedException reason) {
+            refuse(EtcdError.INVALID_AUTH_TOKEN);
+        }
+
+        void refuse(EtcdError error) {
+            Waiter own = waiter.getAndSet(null);
+            if (own != null) {
+                own.refusal().refuse(RefusedException.of(error));
+            }
+        }
     }
 
     /** Waits for the user. For threads that may block. */
-    Caller await(Call call) throws RefusedException, InterruptedException {
+    Caller await(TurnTaker call) throws RefusedException, InterruptedException {
         CompletableFuture<Caller> found = new CompletableFuture<>();
         identify(call, found::complete, found::completeExceptionally);
         try {

@@ -32,7 +32,7 @@ public record ServerStreamHandler<Q>(
         Call call = received.call();
         StreamSender sender = new StreamSender(received);
         long startNanos = measurements.clock().monotonicNanos();
-        Status status = serve(call, request, sender);
+        Status status = serve(received, request, sender);
         call.close(status);
         if (measurements.observers().isActive()) {
             Status seen = status.isOk() && call.isCancelled() ? Status.CANCELLED : status;
@@ -50,12 +50,13 @@ public record ServerStreamHandler<Q>(
         }
     }
 
-    private Status serve(Call call, Q request, StreamSender sender) {
+    private Status serve(SingleRequest received, Q request, StreamSender sender) {
+        Call call = received.call();
         try {
             guard.check(allowedOnLearner, call.headers());
             call.sendHeaders();
             method.prepare(request);
-            method.run(request, callers.await(call), sender);
+            method.run(request, callers.await(received), sender);
             return Status.OK;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

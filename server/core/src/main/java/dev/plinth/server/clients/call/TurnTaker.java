@@ -7,6 +7,7 @@ import dev.plinth.server.fair.Party;
 import dev.plinth.server.fair.Ticket;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.result.RefusedException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A call that may have to wait for its turn. It is its own ticket. A wait ends on the call's loop,
@@ -16,6 +17,7 @@ public abstract class TurnTaker extends Ticket implements Call.Listener {
     protected final Call call;
     private volatile boolean isOver;
     private volatile boolean isHeld;
+    private volatile @Nullable Runnable endTokenWait;
 
     protected TurnTaker(Call call) {
         this.call = call;
@@ -59,6 +61,14 @@ public abstract class TurnTaker extends Ticket implements Call.Listener {
         return isHeld;
     }
 
+    /** Runs a task at the end of the call, or now if that is over. It may run twice. */
+    final void endsTokenWaitWith(Runnable task) {
+        endTokenWait = task;
+        if (isOver) {
+            task.run();
+        }
+    }
+
     /** Goes on after a wait. */
     protected abstract void turnCame();
 
@@ -87,6 +97,10 @@ public abstract class TurnTaker extends Ticket implements Call.Listener {
         isOver = true;
         if (!outlastsCall()) {
             leave(/* isMeasured= */ false);
+        }
+        Runnable task = endTokenWait;
+        if (task != null) {
+            task.run();
         }
     }
 }

@@ -23,6 +23,7 @@ import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import java.lang.ref.WeakReference;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,6 +44,7 @@ final class LateTokenTest {
     private ServiceSurroundings around;
     private FakeMember member;
     private Headers headers;
+    private WeakReference<byte[]> lastRequest = new WeakReference<>(null);
 
     @BeforeEach
     void start() {
@@ -67,7 +69,7 @@ final class LateTokenTest {
     void callThatFindsTheStoreClosedIsToldThatItHasStopped() {
         List<EtcdError> errors = new ArrayList<>();
         around.callers.identify(
-                new FakeCall(KVGrpc.getRangeMethod(), headers),
+                new FakeCall(KVGrpc.getRangeMethod(), headers).unary(),
                 _ -> {
                     throw new DatabaseException.NotOpen();
                 },
@@ -97,7 +99,7 @@ final class LateTokenTest {
     void unexpectedFaultIsReported() {
         List<String> refusals = new ArrayList<>();
         around.callers.identify(
-                new FakeCall(KVGrpc.getRangeMethod(), headers),
+                new FakeCall(KVGrpc.getRangeMethod(), headers).unary(),
                 _ -> {
                     throw new IllegalStateException("damaged page");
                 },
@@ -158,6 +160,7 @@ final class LateTokenTest {
         var _ = call.listener.announced(200, null);
         call.listener.arrived(200);
         byte[] bytes = request.toByteArray();
+        lastRequest = new WeakReference<>(bytes);
         call.listener.message(bytes, 0, bytes.length);
         if (!call.hasEnded()) {
             call.listener.halfClosed();
@@ -188,6 +191,15 @@ final class LateTokenTest {
         applyTheRest();
         assertThat(call.sent).isEqualTo(1);
         assertThat(memory.chargedBytes(Use.REQUESTS)).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void waitKeepsNothingOfACallThatHasEnded(boolean isWatch) {
+        sendLongKey(isWatch).cancel();
+        System.gc();
+        assertThat(member.late).hasSize(1);
+        assertThat(lastRequest.refersTo(null)).isTrue();
     }
 
     @ParameterizedTest
