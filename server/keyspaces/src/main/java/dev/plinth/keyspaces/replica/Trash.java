@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -53,7 +54,10 @@ public final class Trash implements Agent, AutoCloseable {
         void run() throws IOException;
     }
 
-    private record Item(DiskFile file, long bytes, long sinceNanos) {}
+    /**
+     * @param isCut whether it has had a step, so that its removal is durable
+     */
+    private record Item(DiskFile file, long bytes, long sinceNanos, boolean isCut) {}
 
     private final Disk disk;
     private final List<Path> folders;
@@ -134,7 +138,7 @@ public final class Trash implements Agent, AutoCloseable {
                 return null;
             }
             DiskFile file = disk.open(path, 0, OpenFlag.WRITE);
-            return new Item(file, status.sizeBytes(), clock.monotonicNanos());
+            return new Item(file, status.sizeBytes(), clock.monotonicNanos(), false);
         } catch (IOException _) {
             return null; // The removal needs no descriptor, and reports a broken disk.
         }
@@ -205,8 +209,11 @@ public final class Trash implements Agent, AutoCloseable {
             }
             long rest = file.size() - STEP_BYTES;
             if (rest > 0) {
+                if (!item.isCut()) {
+                    makeRemovalDurable(file.path());
+                }
                 file.ftruncate(rest);
-                putLast(new Item(file, rest, item.sinceNanos()));
+                putLast(new Item(file, rest, item.sinceNanos(), true));
                 isKept = true;
             }
             return true;
@@ -217,6 +224,15 @@ public final class Trash implements Agent, AutoCloseable {
                 free(item);
             }
         }
+    }
+
+    /** Otherwise, a loss of power could bring back the name with a part of the file. */
+    private void makeRemovalDurable(Path name) throws IOException {
+        Path folder = name.toAbsolutePath();
+        do {
+            folder = Objects.requireNonNull(folder.getParent());
+        } while (!disk.exists(folder));
+        disk.syncDirectory(folder);
     }
 
     @Override

@@ -33,14 +33,17 @@ class TrashTest {
 
     private final SimulatedDisk real = new SimulatedDisk();
     private long nanos;
-    private final Trash trash =
-            new Trash(
-                    real,
-                    List.of(FOLDER, Path.of("/absent")),
-                    TestClock.ofNanos(() -> nanos),
-                    _ -> () -> {},
-                    new RunningParts(QuietLog.create()));
+    private final Trash trash = trashOn(real);
     private final Disk disk = new TrashingDisk(real, () -> trash);
+
+    private Trash trashOn(Disk files) {
+        return new Trash(
+                files,
+                List.of(FOLDER, Path.of("/absent")),
+                TestClock.ofNanos(() -> nanos),
+                _ -> () -> {},
+                new RunningParts(QuietLog.create()));
+    }
 
     @BeforeEach
     void write() throws IOException {
@@ -87,6 +90,28 @@ class TrashTest {
         disk.syncDirectory(FOLDER);
         requireFreedInSteps();
         assertThat(real.content(FILE)).hasSize(BYTES + 1);
+    }
+
+    @Test
+    void fileThatALossOfPowerBringsBackIsWhole() throws IOException {
+        for (long seed = 0; seed < 20; seed++) {
+            SimulatedDisk failing = new SimulatedDisk();
+            failing.putDurableFile(FILE, new byte[BYTES]);
+            try (Trash early = trashOn(failing)) {
+                new TrashingDisk(failing, () -> early).unlink(FILE);
+                assertThat(early.doWork()).isZero();
+                SimulatedDisk after = failing.crash(seed);
+                assertThat(after.exists(FILE) ? after.content(FILE).length : BYTES)
+                        .isEqualTo(BYTES);
+            }
+        }
+    }
+
+    @Test
+    void fileIsFreedInStepsIfItsFolderIsGoneToo() throws IOException {
+        disk.unlink(FILE);
+        disk.removeDirectory(FOLDER);
+        requireFreedInSteps();
     }
 
     @Test

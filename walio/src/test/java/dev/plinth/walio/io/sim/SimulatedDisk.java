@@ -23,7 +23,6 @@ import java.util.Set;
 import java.util.function.IntUnaryOperator;
 import java.util.random.RandomGenerator;
 import java.util.random.RandomGeneratorFactory;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -436,21 +435,15 @@ public final class SimulatedDisk implements Disk {
         openFiles.remove(file);
     }
 
-    /** A name that a crash could bring back counts, since this model orders no changes. */
+    /** As on Linux, a name that only a crash could bring back does not count. */
     boolean hasOneReference(Inode.File file) {
         return openFiles.stream().filter(open -> open.refersTo(file)).count() == 1
-                && !leadsTo(root, file)
-                && pendingNames.stream()
-                        .flatMap(change -> change.entries.stream())
-                        .noneMatch(entry -> leadsTo(entry.inode, file));
+                && !leadsTo(root, file);
     }
 
-    private static boolean leadsTo(@Nullable Inode from, Inode.File file) {
+    private static boolean leadsTo(Inode from, Inode.File file) {
         return from instanceof Inode.Directory directory
-                ? Stream.of(directory.entries, directory.durableEntries)
-                        .flatMap(names -> names.values().stream())
-                        .distinct()
-                        .anyMatch(inode -> leadsTo(inode, file))
+                ? directory.entries.values().stream().anyMatch(inode -> leadsTo(inode, file))
                 : from == file;
     }
 
