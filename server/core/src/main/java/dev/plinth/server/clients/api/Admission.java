@@ -322,10 +322,13 @@ final class Admission {
             case RangeRequest range -> validator.check(range);
             case PutRequest put -> validator.check(put);
             case DeleteRangeRequest delete -> validator.check(delete);
-            default ->
-                    call.hasManyOperations =
-                            validator.checkOperations((TxnRequest) call.message())
-                                    > SHORT_TXN_OPERATIONS;
+            default -> {
+                TxnRequest txn = (TxnRequest) call.message();
+                call.hasManyOperations = validator.checkOperations(txn) > SHORT_TXN_OPERATIONS;
+                if (isKeyspace) {
+                    validator.checkKeyspaceRanges(txn);
+                }
+            }
         }
         return true;
     }
@@ -429,7 +432,7 @@ final class Admission {
                     switch (call.message()) {
                         case PutRequest put -> sizes.responseBytes(put, view);
                         case DeleteRangeRequest delete -> sizes.responseBytes(delete, view);
-                        default -> sizes.responseBytes((TxnRequest) call.message(), view);
+                        default -> sizes.responseBytes((TxnRequest) call.message(), view, call);
                     };
             int kept = isKeyspace ? keptValues(call) : 0;
             return kept > 0
@@ -522,7 +525,7 @@ final class Admission {
 
     private boolean checkRanges(KvCall call) throws RefusedException {
         try {
-            rangeGate.check((TxnRequest) call.message(), call.caller);
+            rangeGate.check((TxnRequest) call.message(), call.caller, call);
             return true;
         } catch (RefusedException refused) {
             return catchUpOrRefuse(Step.OLD_MEMBERS, call, refused);
@@ -540,7 +543,7 @@ final class Admission {
                 namespaces.check(put, view);
             } else if (view.revision() == counted && call.message() instanceof TxnRequest txn) {
                 rights.check(txn, call.caller);
-                namespaces.check(txn, view);
+                namespaces.check(txn, view, call);
             }
             return true;
         } catch (RefusedException refused) {

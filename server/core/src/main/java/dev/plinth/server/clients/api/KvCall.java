@@ -11,15 +11,18 @@ import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.encoding.PlainEncoding;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.encoding.UsualWrite;
+import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Party;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.rpc.Call;
+import dev.plinth.server.state.apply.Checkpoint;
 import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.state.apply.RequestValidator;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
+import io.grpc.Status;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>One thread at a time works on it.
  */
-final class KvCall extends UnaryCall implements Proposal, KeptRequest {
+final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoint {
     enum Kind {
         RANGE(0, RequestDecoder.of(KVGrpc.getRangeMethod())),
         PUT(InternalRaftRequest.PUT_FIELD_NUMBER, RequestDecoder.of(KVGrpc.getPutMethod())),
@@ -137,6 +140,25 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest {
             party.hasRead(Costs.ofRead(bytes, readNanos));
         } else if (party != null && isRead) {
             party.owe(Costs.ofSent(bytes));
+        }
+    }
+
+    /** Only work on the pool can be long. A store that stops interrupts its tasks there. */
+    @Override
+    public void pass() {
+        if (!isOnPool) {
+            return;
+        }
+        if (Thread.currentThread().isInterrupted()) {
+            throw EtcdError.STOPPED.status().asRuntimeException();
+        }
+        if (nanosLeft() <= 0) {
+            throw Status.DEADLINE_EXCEEDED
+                    .withDescription("context deadline exceeded")
+                    .asRuntimeException();
+        }
+        if (isCancelled()) {
+            throw Status.CANCELLED.withDescription("context canceled").asRuntimeException();
         }
     }
 

@@ -103,17 +103,17 @@ final class KvService {
         new RangeRead(context, range, call.caller, call, retry).run();
     }
 
-    private void readTxn(TxnRequest request, Caller caller, UnaryCall call, Runnable retry)
+    private void readTxn(TxnRequest request, Caller caller, KvCall call, Runnable retry)
             throws RefusedException {
         rights.check(request, caller);
         long startNanos = clock.monotonicNanos();
         try (ReadView view = store.read()) {
 
-            long bytes = memory.isBounded() ? ResponseSizes.readBytes(request, view) : 0;
+            long bytes = memory.isBounded() ? ResponseSizes.readBytes(request, view, call) : 0;
             if (bytes > memory.limitBytes() / WHOLE_TXN_BUDGET_PARTS) {
                 readLongTxn(request, caller, call, view, retry);
             } else if (call.reserve(bytes, retry)) {
-                ApplyResult.Done done = executor.read(request, view);
+                ApplyResult.Done done = executor.read(request, view, call);
                 auth.checkUnchanged(caller);
                 recordRead(request, call, startNanos, done.body().size());
                 call.respond(done.revision(), done.body());
@@ -123,7 +123,7 @@ final class KvService {
     }
 
     private void readLongTxn(
-            TxnRequest request, Caller caller, UnaryCall call, ReadView view, Runnable retry)
+            TxnRequest request, Caller caller, KvCall call, ReadView view, Runnable retry)
             throws RefusedException {
         long startNanos = clock.monotonicNanos();
         TxnRequest outline = PacedTxn.outline(request);
@@ -131,11 +131,11 @@ final class KvService {
                 Math.min(
                         PacedRange.pieceBytes(context.limits().requestBytesMax()),
                         memory.limitBytes() / WHOLE_TXN_BUDGET_PARTS);
-        long heldBytes = ResponseSizes.readBytes(outline, view) + pieceBytes;
+        long heldBytes = ResponseSizes.readBytes(outline, view, call) + pieceBytes;
         if (!call.reserve(heldBytes, retry)) {
             return;
         }
-        TxnResponse outlined = executor.response(outline, view);
+        TxnResponse outlined = executor.response(outline, view, call);
         auth.checkUnchanged(caller);
         long revision = view.revision();
         PacedTxn body = PacedTxn.of(context, request, outlined, view, call);

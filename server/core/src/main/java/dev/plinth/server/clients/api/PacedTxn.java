@@ -75,7 +75,7 @@ final class PacedTxn implements Pace.Body {
             TxnRequest request,
             TxnResponse outlined,
             ReadView view,
-            Pace pace) {
+            KvCall call) {
         List<RequestOp> branch =
                 outlined.getSucceeded() ? request.getSuccessList() : request.getFailureList();
         PacedTxn txn = new PacedTxn(outlined.getSucceeded());
@@ -83,7 +83,7 @@ final class PacedTxn implements Pace.Body {
         try {
             for (int i = 0; i < branch.size(); i++) {
                 RangeResponse counted = outlined.getResponses(i).getResponseRange();
-                Part part = part(context, branch.get(i).getRequestRange(), counted, view, pace);
+                Part part = part(context, branch.get(i).getRequestRange(), counted, view, call);
                 if (part == null) {
                     return null;
                 }
@@ -104,12 +104,12 @@ final class PacedTxn implements Pace.Body {
             RangeRequest range,
             RangeResponse counted,
             ReadView view,
-            Pace pace) {
+            KvCall call) {
         RangeQuery query = RangeQueries.of(range);
         RangeSize size = new RangeSize(query);
-        while (isPaced(range) && size.addPiece(view)) {
-            // Each piece adds to the size.
-        }
+        do {
+            call.pass();
+        } while (isPaced(range) && size.addPiece(view));
         if (size.pairs() == 0) {
             return new Part(counted, null, counted.getSerializedSize());
         }
@@ -126,7 +126,7 @@ final class PacedTxn implements Pace.Body {
         HeldRevision held = context.state().store().hold(revision);
         return held == null
                 ? null
-                : new Part(header, new PacedRange(context, range, held, found, pace), bytes);
+                : new Part(header, new PacedRange(context, range, held, found, call), bytes);
     }
 
     /** The size of a field with a one-byte tag and a length. */

@@ -6,6 +6,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.apply.Checkpoint;
 import dev.plinth.server.state.apply.TxnExecutor;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
@@ -74,10 +75,10 @@ final class RangeGate {
         return false;
     }
 
-    void check(TxnRequest request, Caller caller) throws RefusedException {
+    void check(TxnRequest request, Caller caller, Checkpoint checkpoint) throws RefusedException {
         rights.check(request, caller);
         try (ReadView view = store.read()) {
-            executor.check(request, view);
+            executor.check(request, view, checkpoint);
         }
     }
 }

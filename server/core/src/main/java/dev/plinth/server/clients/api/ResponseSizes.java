@@ -10,6 +10,7 @@ import dev.plinth.mvcc.RangeQuery.SortTarget;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.server.state.apply.Checkpoint;
 import dev.plinth.server.state.apply.RangeQueries;
 import dev.plinth.server.state.apply.RangeSize;
 import java.util.List;
@@ -102,32 +103,35 @@ final class ResponseSizes {
     }
 
     /** Memory for the pairs of a transaction that only reads, whichever branch it takes. */
-    static long readBytes(TxnRequest request, ReadView view) {
+    static long readBytes(TxnRequest request, ReadView view, Checkpoint checkpoint) {
         return Math.max(
-                readBytes(request.getSuccessList(), view),
-                readBytes(request.getFailureList(), view));
+                readBytes(request.getSuccessList(), view, checkpoint),
+                readBytes(request.getFailureList(), view, checkpoint));
     }
 
-    private static long readBytes(List<RequestOp> ranges, ReadView view) {
+    private static long readBytes(List<RequestOp> ranges, ReadView view, Checkpoint checkpoint) {
         long bytes = 0;
         for (RequestOp op : ranges) {
+            checkpoint.pass();
             bytes += responseBytes(RangeQueries.of(op.getRequestRange()), view);
         }
         return bytes;
     }
 
     /** The same for the pairs that any other transaction returns or copies. */
-    long responseBytes(TxnRequest request, ReadView view) {
+    long responseBytes(TxnRequest request, ReadView view, Checkpoint checkpoint) {
         List<RequestOp> success = request.getSuccessList();
         List<RequestOp> failure = request.getFailureList();
         return Math.max(
-                responseBytes(success, OwnPuts.of(success), view),
-                responseBytes(failure, OwnPuts.of(failure), view));
+                responseBytes(success, OwnPuts.of(success), view, checkpoint),
+                responseBytes(failure, OwnPuts.of(failure), view, checkpoint));
     }
 
-    private long responseBytes(List<RequestOp> branch, @Nullable OwnPuts puts, ReadView view) {
+    private long responseBytes(
+            List<RequestOp> branch, @Nullable OwnPuts puts, ReadView view, Checkpoint checkpoint) {
         long bytes = 0;
         for (RequestOp op : branch) {
+            checkpoint.pass();
             bytes +=
                     switch (op.getRequestCase()) {
                         case REQUEST_RANGE -> responseBytes(op.getRequestRange(), puts, view);
@@ -138,9 +142,9 @@ final class ResponseSizes {
                         case REQUEST_TXN ->
                                 Math.max(
                                         responseBytes(
-                                                op.getRequestTxn().getSuccessList(), puts, view),
+                                                op.getRequestTxn().getSuccessList(), puts, view, checkpoint),
                                         responseBytes(
-                                                op.getRequestTxn().getFailureList(), puts, view));
+                                                op.getRequestTxn().getFailureList(), puts, view, checkpoint));
                         case REQUEST_NOT_SET -> 0;
                     };
             if (bytes > budgetBytes) {

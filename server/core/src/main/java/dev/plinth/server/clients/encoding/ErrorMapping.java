@@ -25,7 +25,7 @@ public final class ErrorMapping {
                             .toStatus()
                             .withDescription("etcdserver: plinth: " + refused.getMessage());
             // Keyspaces add their reason to etcd's text.
-            case LEARNER_NOT_READY ->
+            case LEARNER_NOT_READY, TOO_MANY_OPERATIONS ->
                     EtcdError.isServerText(refused.getMessage())
                             ? refused.error().status().withDescription(refused.getMessage())
                             : refused.error().status();

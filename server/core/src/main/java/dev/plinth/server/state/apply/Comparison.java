@@ -1,11 +1,13 @@
 package dev.plinth.server.state.apply;
 
-import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
-import java.util.Arrays;
+import dev.plinth.mvcc.codec.KeyValueView;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Evaluates the compares of transactions.
@@ -14,6 +16,8 @@ import java.util.Arrays;
  * no pairs, it compares with zeros. The exception is the value: such a compare always fails,
  * because the protocol cannot distinguish a missing value from an empty one. An operand for another
  * target counts as zero or empty.
+ *
+ * <p>A compare of values copies its operand once, and no stored value.
  */
 final class Comparison {
     /** An interval is read in pieces, so that its size does not matter for the heap. */
@@ -21,27 +25,35 @@ final class Comparison {
 
     private Comparison() {}
 
-    static boolean holds(Compare compare, ReadView view) {
+    static boolean holds(Compare compare, ReadView view, Checkpoint checkpoint) {
+        checkpoint.pass();
         RangeQuery query = query(compare);
         RangeResult pairs = view.pieceWithin(query, RangeSize.PIECE_COPIED_BYTES);
         if (pairs.size() == 0) {
             return compare.getTarget() != Compare.CompareTarget.VALUE
                     && satisfied(compare, Long.compare(0, operand(compare)));
         }
-        while (holdsForAll(compare, pairs)) {
+        ValueOperand value =
+                compare.getTarget() == Compare.CompareTarget.VALUE
+                        ? new ValueOperand(compare.getValue().toByteArray())
+                        : null;
+        while (holdsForAll(compare, value, pairs)) {
             if (!pairs.more()) {
                 return true;
             }
+            checkpoint.pass();
             RangeQuery next = RangeQueries.piece(query, RangeQueries.keyAfter(pairs), PIECE_KEYS);
             pairs = view.pieceWithin(next, RangeSize.PIECE_COPIED_BYTES);
         }
         return false;
     }
 
-    private static boolean holdsForAll(Compare compare, RangeResult pairs) {
+    private static boolean holdsForAll(
+            Compare compare, @Nullable ValueOperand value, RangeResult pairs) {
         boolean holds = true;
         for (int i = 0; holds && i < pairs.size(); i++) {
-            holds = satisfied(compare, compared(compare, pairs, i));
+            int order = value == null ? compared(compare, pairs, i) : value.compared(pairs, i);
+            holds = satisfied(compare, order);
         }
         if (needsPairs(compare)) {
             pairs.recheck();
@@ -75,12 +87,32 @@ final class Comparison {
             case CREATE -> Long.compare(pairs.createRevision(i), operand(compare));
             case MOD -> Long.compare(pairs.modRevision(i), operand(compare));
             case LEASE -> Long.compare(pairs.lease(i), operand(compare));
-            case VALUE -> {
-                ByteString value = compare.getValue();
-                yield Arrays.compareUnsigned(pairs.value(i), value.toByteArray());
-            }
-            case UNRECOGNIZED -> 0;
+            case VALUE, UNRECOGNIZED -> 0;
         };
+    }
+
+    /** Compares stored values where they are. */
+    private static final class ValueOperand {
+        private final KeyValueView pair = new KeyValueView();
+        private final byte[] bytes;
+        private final MemorySegment segment;
+
+        ValueOperand(byte[] bytes) {
+            this.bytes = bytes;
+            this.segment = MemorySegment.ofArray(bytes);
+        }
+
+        int compared(RangeResult pairs, int i) {
+            MemorySegment stored = pairs.memory(i);
+            long from =
+                    pair.wrap(stored, pairs.encodedOffset(i), pairs.encodedSize(i)).valueOffset();
+            int common = Math.min(pair.valueLength(), bytes.length);
+            long at = MemorySegment.mismatch(stored, from, from + common, segment, 0, common);
+            return at < 0
+                    ? Integer.compare(pair.valueLength(), bytes.length)
+                    : Byte.compareUnsigned(
+                            stored.get(ValueLayout.JAVA_BYTE, from + at), bytes[(int) at]);
+        }
     }
 
     private static long operand(Compare compare) {

@@ -44,9 +44,10 @@ public final class NamespaceCheck {
     }
 
     /** Checks a transaction, on the path that it takes on this view. */
-    public void check(TxnRequest request, ReadView view) throws RefusedException {
+    public void check(TxnRequest request, ReadView view, Checkpoint checkpoint)
+            throws RefusedException {
         if (!quotas.isEmpty()) {
-            check(request, view, TxnPath.choose(request, view));
+            check(request, view, TxnPath.choose(request, view, checkpoint));
         }
     }
 

@@ -109,7 +109,7 @@ public final class TxnExecutor {
      */
     public ApplyResult.Done write(TxnRequest request, WriteView view, boolean isAwaited)
             throws RefusedException {
-        TxnPath path = checked(request, view);
+        TxnPath path = checked(request, view, Checkpoint.NONE);
         namespaces.check(request, view, path);
         ResponseBody body = ResponseBody.EMPTY;
         if (isAwaited) {
@@ -139,16 +139,20 @@ public final class TxnExecutor {
      * @throws dev.plinth.mvcc.error.MvccException if a range's revision was compacted or is in the
      *     future
      */
-    public ApplyResult.Done read(TxnRequest request, ReadView view) throws RefusedException {
-        return new ApplyResult.Done(view.revision(), ResponseBody.of(response(request, view)));
+    public ApplyResult.Done read(TxnRequest request, ReadView view, Checkpoint checkpoint)
+            throws RefusedException {
+        return new ApplyResult.Done(
+                view.revision(), ResponseBody.of(response(request, view, checkpoint)));
     }
 
     /** The same, as a message without a header. */
-    public TxnResponse response(TxnRequest request, ReadView view) throws RefusedException {
-        TxnPath path = checked(request, view);
+    public TxnResponse response(TxnRequest request, ReadView view, Checkpoint checkpoint)
+            throws RefusedException {
+        TxnPath path = checked(request, view, checkpoint);
         boolean succeeded = path.take();
         TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
         for (RequestOp op : TxnPath.branch(request, succeeded)) {
+            checkpoint.pass();
             RangeResponse range =
                     rangeResponse(view.range(RangeQueries.of(op.getRequestRange())), view);
             response.addResponses(ResponseOp.newBuilder().setResponseRange(range));
@@ -177,8 +181,9 @@ public final class TxnExecutor {
     }
 
     /** A transaction that is refused has still read keys, which etcd counts. */
-    private TxnPath checked(TxnRequest request, ReadView view) throws RefusedException {
-        TxnPath path = TxnPath.choose(request, view);
+    private TxnPath checked(TxnRequest request, ReadView view, Checkpoint checkpoint)
+            throws RefusedException {
+        TxnPath path = TxnPath.choose(request, view, checkpoint);
         try {
             check(request, view, path);
         } catch (RefusedException e) {
@@ -190,8 +195,9 @@ public final class TxnExecutor {
     }
 
     /** Throws if the transaction would be rejected in this state. */
-    public void check(TxnRequest request, ReadView view) throws RefusedException {
-        check(request, view, TxnPath.choose(request, view));
+    public void check(TxnRequest request, ReadView view, Checkpoint checkpoint)
+            throws RefusedException {
+        check(request, view, TxnPath.choose(request, view, checkpoint));
     }
 
     /**

@@ -19,26 +19,26 @@ final class TxnPath {
 
     private TxnPath() {}
 
-    static TxnPath choose(TxnRequest request, ReadView view) {
+    static TxnPath choose(TxnRequest request, ReadView view, Checkpoint checkpoint) {
         TxnPath path = new TxnPath();
-        path.add(request, view);
+        path.add(request, view, checkpoint);
         return path;
     }
 
-    private void add(TxnRequest request, ReadView view) {
-        boolean succeeded = compare(request, view);
+    private void add(TxnRequest request, ReadView view, Checkpoint checkpoint) {
+        boolean succeeded = compare(request, view, checkpoint);
         branches.add(succeeded);
         for (RequestOp op : branch(request, succeeded)) {
             if (op.hasRequestTxn()) {
-                add(op.getRequestTxn(), view);
+                add(op.getRequestTxn(), view, checkpoint);
             }
         }
     }
 
-    private boolean compare(TxnRequest request, ReadView view) {
+    private boolean compare(TxnRequest request, ReadView view, Checkpoint checkpoint) {
         for (Compare compare : request.getCompareList()) {
             lookups++;
-            if (!Comparison.holds(compare, view)) {
+            if (!Comparison.holds(compare, view, checkpoint)) {
                 return false;
             }
         }

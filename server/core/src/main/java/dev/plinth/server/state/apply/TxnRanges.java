@@ -10,23 +10,31 @@ final class TxnRanges {
 
     /** Whether a transaction may compare, read or delete a range of keys. */
     static boolean hasAny(TxnRequest txn) {
-        for (int i = 0; i < txn.getCompareCount(); i++) {
-            if (!txn.getCompare(i).getRangeEnd().isEmpty()) {
-                return true;
-            }
-        }
-        return hasAny(txn.getSuccessList()) || hasAny(txn.getFailureList());
+        return count(txn) > 0;
     }
 
-    private static boolean hasAny(List<RequestOp> operations) {
-        for (int i = 0; i < operations.size(); i++) {
-            RequestOp operation = operations.get(i);
-            if (!operation.getRequestRange().getRangeEnd().isEmpty()
-                    || !operation.getRequestDeleteRange().getRangeEnd().isEmpty()
-                    || (operation.hasRequestTxn() && hasAny(operation.getRequestTxn()))) {
-                return true;
+    /** How many compares and operations have a range of keys, in all branches and levels. */
+    static int count(TxnRequest txn) {
+        int count = 0;
+        for (int i = 0; i < txn.getCompareCount(); i++) {
+            if (!txn.getCompare(i).getRangeEnd().isEmpty()) {
+                count++;
             }
         }
-        return false;
+        return count + count(txn.getSuccessList()) + count(txn.getFailureList());
+    }
+
+    private static int count(List<RequestOp> operations) {
+        int count = 0;
+        for (int i = 0; i < operations.size(); i++) {
+            RequestOp operation = operations.get(i);
+            if (operation.hasRequestTxn()) {
+                count += count(operation.getRequestTxn());
+            } else if (!operation.getRequestRange().getRangeEnd().isEmpty()
+                    || !operation.getRequestDeleteRange().getRangeEnd().isEmpty()) {
+                count++;
+            }
+        }
+        return count;
     }
 }

@@ -15,6 +15,7 @@ import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.state.apply.Checkpoint;
 import dev.plinth.server.state.apply.RangeQueries;
 import dev.plinth.server.state.apply.RangeSize;
 import dev.plinth.server.state.result.RefusedException;
@@ -112,7 +113,7 @@ final class LongKeyRangesTest {
         assertThat(call(last).end().getDescription()).contains("a call gets at most");
 
         var txn = TxnRequest.newBuilder().addSuccess(RequestOp.newBuilder().setRequestRange(last));
-        assertThat(new ResponseSizes(_ -> false, Long.MAX_VALUE).responseBytes(txn.build(), view))
+        assertThat(new ResponseSizes(_ -> false, Long.MAX_VALUE).responseBytes(txn.build(), view, Checkpoint.NONE))
                 .isGreaterThan(LONG_KEYS * LONG_BYTES);
     }
 
@@ -144,6 +145,6 @@ final class LongKeyRangesTest {
     void compareSeesTheLastKey(long revision, boolean holds) throws RefusedException {
         TxnRequest txn = ServiceSurroundings.allOlderThan(FROM, END, revision);
 
-        assertThat(around.newTxnExecutor().response(txn, view).getSucceeded()).isEqualTo(holds);
+        assertThat(around.newTxnExecutor().response(txn, view, Checkpoint.NONE).getSucceeded()).isEqualTo(holds);
     }
 }

@@ -27,6 +27,7 @@ import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.state.apply.Applier;
 import dev.plinth.server.state.apply.BackendQuota;
+import dev.plinth.server.state.apply.Checkpoint;
 import dev.plinth.server.state.auth.AuthApplier;
 import io.grpc.Status;
 import java.nio.file.Path;
@@ -118,7 +119,7 @@ final class SmallRequestsTest {
     private long afterPut(RangeRequest.Builder range) {
         TxnRequest txn = repeated(1, range).addSuccess(0, put("k0", VALUE_BYTES)).build();
         try (ReadView view = around.store.read()) {
-            return new ResponseSizes(_ -> false, Long.MAX_VALUE).responseBytes(txn, view);
+            return new ResponseSizes(_ -> false, Long.MAX_VALUE).responseBytes(txn, view, Checkpoint.NONE);
         }
     }
 
