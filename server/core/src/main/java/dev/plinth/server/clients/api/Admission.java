@@ -276,13 +276,14 @@ final class Admission {
         call.finishEntry(member.nextRequestId());
         proposer.charge(call.entry(), call.entryLength());
         call.proposing();
+        call.proposalBegins(/* requestBytes= */ 0);
         member.propose(call);
         call.proposed();
     }
 
     private boolean moveToPool(KvCall call) {
         call.isOnPool = true;
-        pool.execute(() -> proceed(call));
+        call.runOn(pool, () -> proceed(call));
         return false;
     }
 
@@ -363,6 +364,7 @@ final class Admission {
 
     private boolean awaitBarrier(KvCall call) {
         AfterBarrier barrier = new AfterBarrier(call, isShort(call));
+        call.pin();
         member.readBarrier(barrier);
         barrier.asker = null;
         return false;
@@ -387,6 +389,14 @@ final class Admission {
 
         @Override
         public void passed() {
+            try {
+                goOn();
+            } finally {
+                call.unpin();
+            }
+        }
+
+        private void goOn() {
             if (!isShort) {
                 // This only takes its turn, and then moves to the pool.
                 call.isOnPool = false;
@@ -405,6 +415,7 @@ final class Admission {
 
         @Override
         public void failed(RefusedException reason) {
+            call.unpin();
             call.refuse(reason);
         }
     }
@@ -424,7 +435,7 @@ final class Admission {
         }
         if (!call.isCaughtUp && (isKeyspace ? deletesRange(call) : mayKeepTooMuch(call))) {
             call.isCaughtUp = true;
-            member.readBarrier(new CallBarrier(call, () -> repeat(Step.TURN, call)));
+            member.readBarrier(CallBarrier.pinning(call, () -> repeat(Step.TURN, call)));
             return false;
         }
         try (ReadView view = store.read()) {
@@ -568,7 +579,7 @@ final class Admission {
             throw refusal;
         }
         call.isCaughtUp = true;
-        member.readBarrier(new CallBarrier(call, () -> repeat(step, call)));
+        member.readBarrier(CallBarrier.pinning(call, () -> repeat(step, call)));
         return false;
     }
 }

@@ -13,7 +13,6 @@ import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
@@ -22,6 +21,7 @@ import dev.plinth.server.state.auth.Passwords;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
+import io.grpc.Status;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
@@ -110,6 +110,11 @@ final class AuthService {
         }
 
         @Override
+        public UnaryCall call() {
+            return call;
+        }
+
+        @Override
         public boolean isAwaited() {
             return call.isAwaited();
         }
@@ -160,8 +165,8 @@ final class AuthService {
     /** First catches up with the other members, because the password may just have changed. */
     void authenticate(AuthenticateRequest request, UnaryCall call) {
         member.readBarrier(
-                Barrier.of(
-                        () -> slowly(call, () -> checkThenPropose(request, call)), call::refuse));
+                CallBarrier.pinning(
+                        call, () -> slowly(call, () -> checkThenPropose(request, call))));
     }
 
     private void checkThenPropose(AuthenticateRequest request, UnaryCall call)
@@ -190,7 +195,12 @@ final class AuthService {
     /** Runs a step on the password threads. Rejects the call if too many steps are waiting. */
     private void slowly(UnaryCall call, SlowStep step) {
         try {
-            slow.execute(() -> {
+            call.runOn(slow, () -> {
+                if (call.isAbandoned()) {
+                    // Otherwise, a retry would wait for the passwords of all earlier attempts.
+                    call.fail(Status.CANCELLED);
+                    return;
+                }
                 try {
                     step.run();
                 } catch (RefusedException refused) {
@@ -228,6 +238,11 @@ final class AuthService {
             } else {
                 slowly(call, () -> respond(storeRevision, body));
             }
+        }
+
+        @Override
+        public UnaryCall call() {
+            return call;
         }
 
         @Override

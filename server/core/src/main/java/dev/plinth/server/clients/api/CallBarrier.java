@@ -4,19 +4,38 @@ import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.state.result.RefusedException;
 
-/**
- * Continues a call after a successful wait, and fails it otherwise.
- *
- * @param next must not block
- */
-record CallBarrier(UnaryCall call, Runnable next) implements Barrier {
+/** Continues a call after a successful wait, and fails it otherwise. */
+final class CallBarrier implements Barrier {
+    private final UnaryCall call;
+    private final Runnable next;
+
+    private CallBarrier(UnaryCall call, Runnable next) {
+        this.call = call;
+        this.next = next;
+    }
+
+    /**
+     * Pins the call until the wait is over.
+     *
+     * @param next must not block
+     */
+    static Barrier pinning(UnaryCall call, Runnable next) {
+        call.pin();
+        return new CallBarrier(call, next);
+    }
+
     @Override
     public void passed() {
-        next.run();
+        try {
+            next.run();
+        } finally {
+            call.unpin();
+        }
     }
 
     @Override
     public void failed(RefusedException reason) {
+        call.unpin();
         call.refuse(reason);
     }
 }

@@ -47,7 +47,7 @@ final class ClusterService {
 
     void memberList(MemberListRequest request, UnaryCall call) {
         if (request.getLinearizable()) {
-            member.readBarrier(new CallBarrier(call, () -> respondWithMembers(call)));
+            member.readBarrier(CallBarrier.pinning(call, () -> respondWithMembers(call)));
         } else {
             respondWithMembers(call);
         }

@@ -272,12 +272,14 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
 
     @Override
     public void applied(ApplyResult result) {
+        proposalEnded();
         admission.proposer().release(array, null);
         Proposer.respond(this, result);
     }
 
     @Override
     public void failed(RefusedException reason) {
+        proposalEnded();
         admission.proposer().release(array, reason);
         refuse(reason);
     }

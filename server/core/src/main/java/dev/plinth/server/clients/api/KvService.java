@@ -204,14 +204,21 @@ final class KvService {
         }
 
         @Override
+        public UnaryCall call() {
+            return call;
+        }
+
+        @Override
         public boolean isAwaited() {
             return call.isAwaited();
         }
 
         private void after(CompletionStage<Void> stage, Runnable response) {
             if (physical) {
+                call.pin();
                 stage.whenCompleteAsync(
                         (_, failure) -> {
+                            call.unpin();
                             if (failure != null
                                     && failure.getCause()
                                             instanceof DatabaseException.Corrupted damage) {

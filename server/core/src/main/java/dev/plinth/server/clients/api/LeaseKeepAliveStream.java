@@ -179,7 +179,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
 
         private void checkOnPool(long id, long revision, Caller caller) {
             try {
-                reads.execute(() -> checkAndRenew(id, revision, caller));
+                runOn(reads, () -> checkAndRenew(id, revision, caller));
             } catch (RejectedExecutionException _) {
                 close(EtcdError.STOPPED.status());
             }

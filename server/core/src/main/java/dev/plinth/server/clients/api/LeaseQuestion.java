@@ -104,7 +104,7 @@ final class LeaseQuestion {
         @Override
         protected void turnCame() {
             try {
-                reads.execute(this::run);
+                unary.runOn(reads, this::run);
             } catch (RejectedExecutionException stopped) {
                 leave(/* isMeasured= */ false);
                 unary.failWith(stopped);

@@ -110,7 +110,7 @@ final class LeaseService {
 
     void timeToLive(LeaseTimeToLiveRequest request, UnaryCall call) {
         if (call.isClientBehind()
-                && call.putOff(() -> reads.execute(() -> timeToLive(request, call)))) {
+                && call.putOff(() -> call.runOn(reads, () -> timeToLive(request, call)))) {
             return;
         }
         long id = request.getID();
@@ -127,7 +127,7 @@ final class LeaseService {
         member.awaitApplied(
                 EarlyCommits.indexForTimeToLive(id, request.getKeys(), member, lessor),
                 LeaseRenewal.APPLIED_WAIT_NANOS,
-                new CallBarrier(call, () -> callers.identify(call, answer)));
+                CallBarrier.pinning(call, () -> callers.identify(call, answer)));
     }
 
     private void findTime(long id, Caller caller, LeaseQuestion question) throws RefusedException {

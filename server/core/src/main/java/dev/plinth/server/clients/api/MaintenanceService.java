@@ -147,7 +147,9 @@ final class MaintenanceService {
                     if (caughtUp.isDone()) {
                         respondStatus(call);
                     } else {
-                        var _ = caughtUp.thenRunAsync(() -> respondStatus(call), reads);
+                        Runnable respond = () -> call.runOn(reads, () -> respondStatus(call));
+                        call.pin();
+                        var _ = caughtUp.thenRun(respond).whenComplete((_, _) -> call.unpin());
                     }
                 });
     }

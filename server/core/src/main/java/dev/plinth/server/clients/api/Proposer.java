@@ -28,6 +28,11 @@ final class Proposer {
         default boolean isAwaited() {
             return true;
         }
+
+        /** The call that this keeps on the heap, if any. */
+        default @Nullable UnaryCall call() {
+            return null;
+        }
     }
 
     /** Memory that a proposal needs in addition to its entry. */
@@ -79,6 +84,10 @@ final class Proposer {
                         .build();
         byte[] entry = EntryWriter.encode(field, request, header);
         charge(entry, entry.length);
+        UnaryCall call = outcome.call();
+        if (call != null) {
+            call.proposalBegins(call.requestBytes());
+        }
         member.propose(new Pending(id, entry, outcome));
     }
 
@@ -151,6 +160,11 @@ final class Proposer {
     /** The proposal ends the promise, because it may outlast a call that is cancelled. */
     private record Promised(Outcome outcome, Runnable done) implements Outcome {
         @Override
+        public @Nullable UnaryCall call() {
+            return outcome.call();
+        }
+
+        @Override
         public void applied(ApplyResult result) {
             done.run();
             outcome.applied(result);
@@ -183,14 +197,22 @@ final class Proposer {
 
         @Override
         public void applied(ApplyResult result) {
-            release(entry(), null);
+            end(null);
             outcome.applied(result);
         }
 
         @Override
         public void failed(RefusedException reason) {
-            release(entry(), reason);
+            end(reason);
             outcome.failed(reason);
+        }
+
+        private void end(@Nullable RefusedException failure) {
+            UnaryCall call = outcome.call();
+            if (call != null) {
+                call.proposalEnded();
+            }
+            release(entry(), failure);
         }
     }
 }

@@ -248,7 +248,7 @@ final class WatchHandler implements Call.Handler {
                 return;
             }
             try {
-                context.threads().deliveries().execute(() -> runOrAbort(step));
+                runOn(context.threads().deliveries(), () -> runOrAbort(step));
             } catch (RejectedExecutionException _) {
                 runOrAbort(step); // The store has stopped, and commits no more.
             }

@@ -311,8 +311,15 @@ public final class MemoryBudget {
         if (bytes > bytesMax - others) {
             throw refusal(Use.WRITES, bytes, others + " of " + bytesMax + " in use");
         }
-        incoming.take(bytes);
-        count(Use.WRITES, bytes);
+        addToWrite(bytes);
+    }
+
+    /** Charges more for a write that is under way. It makes later ones fail, but never fails. */
+    public void addToWrite(long bytes) {
+        if (isBounded()) {
+            incoming.take(bytes);
+            count(Use.WRITES, bytes);
+        }
     }
 
     public void releaseWrite(long bytes) {

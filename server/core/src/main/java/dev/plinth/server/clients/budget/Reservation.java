@@ -100,6 +100,12 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         }
     }
 
+    /** Holds an amount that somebody else was charged for until now, even if it does not fit. */
+    public void takeOver(long bytes) {
+        memory.poolOf(use).take(bytes);
+        replaceWith(bytes);
+    }
+
     final RefusedException tooManyWait(long bytes) {
         return memory.refusal(use, bytes, "but too many wait already");
     }

@@ -15,8 +15,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A tenant's call, which counts while it is open. The limit of streams holds for each connection,
- * so a few connections could fill the heap. For the call's loop.
+ * A tenant's call, which counts while it is open or pinned. The limit of streams holds for each
+ * connection, so a few connections could fill the heap. For the call's loop.
  */
 public final class ChargedCall implements Call.Listener {
     private static final long CALL_BYTES = 6 << 10;
@@ -144,8 +144,16 @@ public final class ChargedCall implements Call.Listener {
 
     @Override
     public void ended() {
-        memory.releaseCall(heldBytes);
+        long bytes = heldBytes;
         heldBytes = 0;
-        inner.ended();
+        try {
+            inner.ended();
+        } finally {
+            if (bytes > 0 && inner instanceof PinnedCall pinned && pinned.isPinned()) {
+                pinned.whenDropped(() -> memory.releaseCall(bytes));
+            } else {
+                memory.releaseCall(bytes);
+            }
+        }
     }
 }

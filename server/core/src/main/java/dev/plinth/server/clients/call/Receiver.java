@@ -5,6 +5,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.rpc.Call;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
 import java.util.function.LongSupplier;
@@ -13,12 +14,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * Receives the requests of a call, and charges them to the memory budget while they arrive.
  *
- * <p>A tenant also pays for a complete request that this does not cover: one on a stream, one that
- * was compressed, or one that has lost its memory. Thousands of them could wait on the heap.
+ * <p>While the process has keyspaces, each store also pays for a complete request that this does
+ * not cover: one on a stream, one that was compressed, or one that has lost its memory. Thousands
+ * of them could wait on the heap.
  */
-public abstract class Receiver extends TurnTaker {
+public abstract class Receiver extends PinnedCall {
     /** The charge for a tenant's open call covers so much of its request. */
-    private static final int TENANT_FREE_BYTES = 4 << 10;
+    private static final int FREE_BYTES = 4 << 10;
+
+    /** Like the gateway, this counts a request's bytes and what they are decoded to. */
+    private static final int GATEWAY_COPIES = 2;
 
     private final MemoryBudget memory;
 
@@ -28,23 +33,27 @@ public abstract class Receiver extends TurnTaker {
     /** Goes on with a request that waits for its turn to arrive; otherwise null. */
     private @Nullable Runnable arrival;
 
-    /** The part of a tenant's latest request that {@link #arriving} does not cover. */
+    /** The part of the latest request that {@link #arriving} does not cover. */
     private volatile @Nullable Reservation uncovered;
 
     /** The length of the latest request on the wire; -1 if the call has no socket. */
     private int announcedBytes = -1;
 
-    private boolean isOfTenant;
+    /** The length of a request that the gateway charges, but only until the end of the call. */
+    private volatile int gatewayBytes;
+
     private boolean isRefused;
 
     protected Receiver(Call call, MemoryBudget memory) {
-        super(call);
+        super(call, memory.isBounded() && memory.share().of(Kind.SHARED).isDivided());
         this.memory = memory;
     }
 
     /** Call this before the first request. */
     final void limitAsTenant() {
-        isOfTenant = memory.isBounded();
+        if (memory.isBounded()) {
+            shareHeap();
+        }
     }
 
     /** Ends the whole call. */
@@ -133,7 +142,7 @@ public abstract class Receiver extends TurnTaker {
             return;
         }
         arriving.received(bytes);
-        if (isOfTenant && !isRefused && owner() == null && announcedBytes > TENANT_FREE_BYTES) {
+        if (sharesHeap() && !isRefused && owner() == null && announcedBytes > FREE_BYTES) {
             try {
                 arriving.checkRoom();
             } catch (RefusedException reason) {
@@ -152,7 +161,7 @@ public abstract class Receiver extends TurnTaker {
         if (arriving != null) {
             arriving.read();
         }
-        if (!isRefused && (!isOfTenant || covers(length))) {
+        if (!isRefused && (!sharesHeap() || covers(length))) {
             received(array, offset, length);
         }
     }
@@ -160,9 +169,14 @@ public abstract class Receiver extends TurnTaker {
     /** Returns false if the call was refused. */
     private boolean covers(int length) {
         // The gateway charges the body of a unary call itself.
-        boolean isCharged = announcedBytes < 0 && owner() != null;
+        if (announcedBytes < 0 && owner() != null) {
+            if (length > gatewayBytes) {
+                gatewayBytes = length;
+            }
+            return true;
+        }
         long bytes = length - (arriving == null ? 0 : arriving.heldBytes());
-        if (isCharged || bytes <= TENANT_FREE_BYTES) {
+        if (bytes <= FREE_BYTES) {
             return true;
         }
         dropRequest();
@@ -190,6 +204,9 @@ public abstract class Receiver extends TurnTaker {
 
     /** Call this when the request is charged as a log entry. */
     public final void proposed() {
+        if (gatewayBytes > 0) {
+            gatewayBytes = 0;
+        }
         if (arriving != null) {
             arriving.close();
         }
@@ -198,7 +215,17 @@ public abstract class Receiver extends TurnTaker {
 
     @Override
     public void ended() {
+        if (isPinned() && gatewayBytes > FREE_BYTES) {
+            Reservation own = new Reservation(memory, MemoryBudget.Use.REQUESTS);
+            own.takeOver((long) GATEWAY_COPIES * gatewayBytes);
+            dropRequest();
+            uncovered = own;
+        }
         super.ended();
+    }
+
+    @Override
+    final void releaseRequest() {
         if (arriving != null) {
             arriving.end();
         }

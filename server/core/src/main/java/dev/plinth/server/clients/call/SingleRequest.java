@@ -122,7 +122,7 @@ public abstract class SingleRequest extends Receiver implements Pace {
             isQueued = true;
         }
         try {
-            threads.execute(() -> {
+            runOn(threads, () -> {
                 if (leaveQueue()) {
                     start();
                 } else {

@@ -80,6 +80,9 @@ final class SpareCall implements Call.Listener {
             return;
         }
         inner = handler.start(call);
+        if (inner instanceof Receiver receiver) {
+            receiver.limitAsTenant();
+        }
         byte[] array = inner.arrayFor(bytes.length);
         int offset = inner.offsetFor(bytes.length);
         System.arraycopy(bytes, 0, array, offset, bytes.length);
@@ -94,7 +97,16 @@ final class SpareCall implements Call.Listener {
 
     @Override
     public void ended() {
-        leave();
-        inner.ended();
+        try {
+            inner.ended();
+        } finally {
+            SpareRoom.Place kept = place;
+            if (kept != null && inner instanceof PinnedCall pinned) {
+                place = null;
+                pinned.whenDropped(() -> room.leave(kept));
+            } else {
+                leave();
+            }
+        }
     }
 }

@@ -69,6 +69,12 @@ public abstract class TurnTaker extends Ticket implements Call.Listener {
         }
     }
 
+    /** Call this before a queue gets the call; see {@link PinnedCall}. */
+    public void pin() {}
+
+    /** Call this once for each {@link #pin}, after any pin for the next wait. */
+    public void unpin() {}
+
     /** Goes on after a wait. */
     protected abstract void turnCame();
 

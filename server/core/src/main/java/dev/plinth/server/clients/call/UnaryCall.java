@@ -16,6 +16,7 @@ import io.grpc.Status;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLongFieldUpdater;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -53,6 +54,9 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     /** A call that waits for memory asks for this part more, since its response may grow. */
     private static final int GROWTH_PARTS = 16;
 
+    private static final AtomicLongFieldUpdater<UnaryCall> PROPOSAL =
+            AtomicLongFieldUpdater.newUpdater(UnaryCall.class, "proposal");
+
     private final Shared shared;
     private final long startNanos;
 
@@ -70,6 +74,9 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     private @Nullable String user;
 
     private volatile boolean responded;
+
+    /** What a proposal keeps besides its entry: negative until that is charged; 0 without one. */
+    private volatile long proposal;
 
     /** The memory for the response, until the call ends. Null as long as it needs none. */
     private volatile @Nullable Reservation responseMemory;
@@ -193,6 +200,40 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     }
 
     /**
+     * Call this before a proposal gets the call. If the call ends first, it is charged as a part of
+     * the write. A pin would keep it among the open calls until the timeout if a leader loses the
+     * proposal, and so keep retries out after the election.
+     *
+     * @param requestBytes what the call keeps of its request outside of the entry
+     */
+    public final void proposalBegins(int requestBytes) {
+        if (sharesHeap()) {
+            proposal = -(CALL_BYTES + call.headers().bytes() + (long) requestBytes);
+            if (hasEnded()) {
+                chargeProposal();
+            }
+        }
+    }
+
+    private void chargeProposal() {
+        long bytes = -proposal;
+        if (bytes > 0) {
+            shared.memory().addToWrite(bytes);
+            if (!PROPOSAL.compareAndSet(this, -bytes, bytes)) {
+                shared.memory().releaseWrite(bytes);
+            }
+        }
+    }
+
+    /** Call this when that proposal is applied or has failed, before the call goes on. */
+    public final void proposalEnded() {
+        long bytes = sharesHeap() ? PROPOSAL.getAndSet(this, 0) : 0;
+        if (bytes > 0) {
+            shared.memory().releaseWrite(bytes);
+        }
+    }
+
+    /**
      * Makes sure that the call holds this much memory for its response, until that is sent.
      *
      * @param retry runs once the call has the memory, if it must wait; must not take long
@@ -290,6 +331,7 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     @Override
     public final void ended() {
         super.ended();
+        chargeProposal();
         if (isHeld() && isCancelled() && !outlastsCall()) {
             // Nothing goes on with it, and observers should see who gave up.
             waited();

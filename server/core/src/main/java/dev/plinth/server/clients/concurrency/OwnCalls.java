@@ -40,6 +40,7 @@ final class OwnCalls {
 
     private final LocalServices services;
     private final @Nullable TenantMemory tenant;
+    private final SingleRequest received;
     private final Call outer;
     private final Headers headers;
     private final Client client;
@@ -55,6 +56,7 @@ final class OwnCalls {
     OwnCalls(LocalServices services, SingleRequest request, @Nullable TenantMemory tenant) {
         this.tenant = tenant;
         this.services = services;
+        this.received = request;
         this.outer = request.call();
         this.headers = outer.headers().only(FORWARDED);
         this.client = Client.local(Client.of(outer).origin(), Client.certificateUser(outer));
@@ -132,6 +134,7 @@ final class OwnCalls {
         private @Nullable EncodedResponse unread;
         private @Nullable Status end;
         private boolean hasRead;
+        private boolean isClosed;
 
         private Open(MethodDescriptor<?, ?> method) {
             long nanos = isDetached ? Long.MAX_VALUE : outer.nanosLeft();
@@ -173,6 +176,10 @@ final class OwnCalls {
         @Override
         public void close() {
             call.cancel();
+            if (!isClosed) {
+                isClosed = true;
+                call.passPinsTo(received);
+            }
             if (unread != null) {
                 unread.release();
             }

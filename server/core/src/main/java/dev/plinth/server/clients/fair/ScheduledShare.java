@@ -190,6 +190,7 @@ final class ScheduledShare implements KeyspaceShare {
         String user = find(call.call()).user();
         call.leave(/* isMeasured= */ false);
         call.hold();
+        call.pin();
         delayedBytes.addAndGet(heldBytes);
         fairness.countDelay(name, user, 1);
         Runnable end =
@@ -197,10 +198,12 @@ final class ScheduledShare implements KeyspaceShare {
                     delayedBytes.addAndGet(-heldBytes);
                     fairness.countDelay(name, user, -1);
                     call.release();
+                    call.unpin();
                 };
         try {
             var _ = fairness.timer.schedule(end, nanos, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException _) {
+            call.unpin();
             call.refuse(RefusedException.of(EtcdError.STOPPED));
         }
     }

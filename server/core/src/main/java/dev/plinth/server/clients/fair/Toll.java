@@ -22,7 +22,11 @@ final class Toll extends Ticket implements Runnable {
 
     /** Returns false if the call waits. Refusing it would cost as much as serving it. */
     boolean pay(Party party, long cost, boolean isVital) {
+        call.pin();
         Entry entry = enter(party, Lane.SOCKETS, cost, isVital);
+        if (entry != Entry.WAITING) {
+            call.unpin();
+        }
         if (entry == Entry.STARTED) {
             leaveAfterRound();
         } else if (entry == Entry.WAITING) {
@@ -52,11 +56,13 @@ final class Toll extends Ticket implements Runnable {
     @Override
     protected void started() {
         call.release();
+        call.unpin();
         leaveAfterRound();
     }
 
     @Override
     protected void dropped(boolean isLate) {
         call.release();
+        call.unpin();
     }
 }

@@ -5,6 +5,7 @@ import com.google.protobuf.MessageLite;
 import dev.plinth.server.clients.call.ChargedCall;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.Receiver;
+import dev.plinth.server.clients.call.TurnTaker;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.EncodableMessage;
@@ -114,6 +115,13 @@ public final class LocalCall extends Call {
     public void giveUpTurn() {
         if (ChargedCall.unwrap(listener) instanceof Receiver receiver) {
             receiver.leave(/* isMeasured= */ false);
+        }
+    }
+
+    /** Call this after the end, so that the caller's call pays while a queue keeps this one. */
+    public void passPinsTo(TurnTaker outer) {
+        if (listener instanceof Receiver receiver) {
+            receiver.passPinsTo(outer);
         }
     }
 
