@@ -8,7 +8,9 @@ import dev.plinth.server.clients.listener.Destination;
 import dev.plinth.server.clients.listener.Router;
 import dev.plinth.server.clients.serving.StoreServices;
 import dev.plinth.server.http2.ConnectionHandler;
+import dev.plinth.server.http2.ConnectionMemory;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.memory.MemoryPlan;
 import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.tls.RemoteIdentity;
@@ -35,6 +37,10 @@ final class Doorway {
     /** How long a refused connection stays open, so that its client can learn the reason. */
     private static final long REFUSED_SECONDS = 10;
 
+    /** What all connections but the main store's may hold besides their calls. */
+    private static final long HELD_BYTES_MAX =
+            Math.max(16L << 20, MemoryPlan.ofProcess().heapBytes() / 16);
+
     private static final AttributeKey<Connection> CONNECTION =
             AttributeKey.valueOf(Doorway.class, "connection");
 
@@ -45,6 +51,7 @@ final class Doorway {
     private final LineAllowance warnings;
     private final Log log;
     private final Map<Long, TenantServices> services = new ConcurrentHashMap<>();
+    private final ConnectionMemory memory = new ConnectionMemory(HELD_BYTES_MAX, this::warnOfCut);
 
     /**
      * @param mainMetrics filters the metrics for the main store's clients
@@ -124,6 +131,18 @@ final class Doorway {
         return main;
     }
 
+    private void warnOfCut(Channel channel) {
+        if (warnings.take()) {
+            log.warn(
+                    "closed a client connection, because those of keyspaces hold too much data"
+                            + " that is not read",
+                    "remote-addr",
+                    Origin.of(channel.remoteAddress(), "").address(),
+                    "local-addr",
+                    Origin.of(channel.localAddress(), "").address());
+        }
+    }
+
     private Connection connection(Channel channel) {
         Connection fresh = new Connection(channel);
         return Objects.requireNonNullElse(channel.attr(CONNECTION).setIfAbsent(fresh), fresh);
@@ -189,6 +208,7 @@ final class Doorway {
                 return;
             }
             var _ = channel.closeFuture().addListener(_ -> tenant.disconnected());
+            memory.add(channel, replica.clusterId(), /* areCallsCharged= */ true);
             leadTo(built.destination());
         }
 
@@ -205,6 +225,7 @@ final class Doorway {
                         }
                     };
             after(REFUSED_SECONDS, this::cut);
+            memory.add(channel, Shares.STRANGERS, /* areCallsCharged= */ false);
             leadTo(RefusingServices.of(visitor, why, ports.main(), report));
         }
 

@@ -339,6 +339,11 @@ final class Http2FrameReader {
         }
     }
 
+    /** The memory of incomplete frames and header blocks. */
+    int heldBytes() {
+        return (partial == null ? 0 : partial.capacity()) + (block == null ? 0 : block.capacity());
+    }
+
     /** Releases what is left of incomplete frames. */
     void release() {
         if (partial != null) {

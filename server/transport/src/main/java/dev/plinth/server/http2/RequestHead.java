@@ -33,6 +33,9 @@ public final class RequestHead {
     /** What HPACK counts for a header besides its name and value. */
     private static final int FIELD_BYTES = 32;
 
+    /** What the objects of a header take beyond that. */
+    private static final int OBJECT_BYTES = 96;
+
     private static final int USUAL_FIELDS_MAX = 16;
 
     private final Http2Headers collector = new Collector();
@@ -76,6 +79,11 @@ public final class RequestHead {
     /** The size of the headers, as HPACK counts it. */
     public int bytes() {
         return bytes;
+    }
+
+    /** About what a copy of the headers takes. */
+    int heapBytes() {
+        return bytes + OBJECT_BYTES * size;
     }
 
     /** By how much the headers are longer than usual; mostly 0. */

@@ -31,6 +31,9 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     private static final String SHUTDOWN = "graceful_stop";
 
+    /** The objects of a stream and its handler, without the headers. */
+    private static final int STREAM_BYTES = 2 << 10;
+
     private enum State {
         OPEN,
         /** The client has been told to open no more streams, but may not know it yet. */
@@ -70,6 +73,11 @@ final class ServerConnection implements Http2FrameReader.Listener {
     /** The sum of {@link ServerStream#parkedBytes} of the open streams. */
     private int parkedBytes;
 
+    /** The sum of {@link ServerStream#heldBytes} and {@link ServerStream#unchargedBytes}. */
+    private long streamBytes;
+
+    private final boolean areCallsCharged;
+
     /** Sends the server's settings. */
     ServerConnection(
             ChannelHandlerContext ctx, ConnectionSettings settings, RequestHandler requests) {
@@ -88,6 +96,9 @@ final class ServerConnection implements Http2FrameReader.Listener {
         this.sender = new Sender(ctx.channel(), out, pings, this::responseEnded, this::park);
         this.floodGuard = new FloodGuard(clock);
         this.keepAlive = new KeepAlive(settings, ctx.executor(), clock, () -> ask(0), this::cut);
+        ConnectionMeter meter = ConnectionMeter.of(ctx.channel());
+        this.areCallsCharged = meter == null || meter.areCallsCharged;
+        ConnectionMeter.include(ctx.channel(), () -> streamBytes + in.heldBytes());
         out.settings(streamsMax, streamWindowBytes, RequestHead.BYTES_MAX);
         out.windowUpdate(0, ReceiveWindow.CONNECTION_BYTES - Http2CodecUtil.DEFAULT_WINDOW_SIZE);
         out.flush();
@@ -159,6 +170,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         extraHeaderBytes += extraBytes;
         ServerStream stream = new ServerStream(this, streamId, extraBytes, streams.size());
         streams.add(stream);
+        setUncharged(stream, STREAM_BYTES + head.heapBytes());
         if (streams.size() == streamsMax) {
             onStreamsMax.run();
         }
@@ -169,6 +181,18 @@ final class ServerConnection implements Http2FrameReader.Listener {
         } else if (endsStream) {
             deliver(stream, Unpooled.EMPTY_BUFFER, true);
         }
+    }
+
+    /** See {@link ServerStream#chargedExcept}. */
+    void chargedExcept(ServerStream stream, int bytes) {
+        if (areCallsCharged && !stream.isClosed) {
+            setUncharged(stream, bytes);
+        }
+    }
+
+    private void setUncharged(ServerStream stream, int bytes) {
+        streamBytes += bytes - stream.unchargedBytes;
+        stream.unchargedBytes = bytes;
     }
 
     private void trailers(int streamId, boolean endsStream) throws Http2Exception {
@@ -216,6 +240,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
             return;
         }
         stream.heldBytes += windowBytes;
+        streamBytes += windowBytes;
         if (stream.hasRequestEnded) {
             refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
         } else if (!stream.take(windowBytes, endsStream)) {
@@ -270,6 +295,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
             return;
         }
         stream.heldBytes -= bytes;
+        streamBytes -= bytes;
         if (!stream.hasRequestEnded) {
             grant(stream.id, stream.receiveWindow().free(bytes));
         }
@@ -406,6 +432,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         }
         streams.remove(stream);
         extraHeaderBytes -= stream.extraHeaderBytes;
+        streamBytes -= stream.heldBytes + stream.unchargedBytes;
         sender.forget(stream);
         free(stream, stream.heldBytes);
         if (stream.listener != null) {

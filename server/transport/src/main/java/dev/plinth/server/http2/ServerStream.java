@@ -46,6 +46,9 @@ public final class ServerStream extends SendQueue {
     /** How many of those no longer count against the connection's window. */
     int parkedBytes;
 
+    /** What else it holds that no call is charged for. */
+    int unchargedBytes;
+
     /** The send window minus the size with which the client starts its windows. */
     long sendCredit;
 
@@ -187,6 +190,14 @@ public final class ServerStream extends SendQueue {
      */
     public void expect(int bytes) {
         connection.expect(this, bytes);
+    }
+
+    /**
+     * Says that a call is charged for this stream and its headers, so that only unconsumed bytes
+     * and this many more count for the {@link ConnectionMemory}. Only on the event loop.
+     */
+    public void chargedExcept(int bytes) {
+        connection.chargedExcept(this, bytes);
     }
 
     /** Counts the bytes of all requests on this stream's connection. Any thread may read it. */

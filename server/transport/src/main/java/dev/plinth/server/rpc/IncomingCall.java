@@ -93,6 +93,9 @@ abstract class IncomingCall extends Call implements StreamListener {
         } catch (RuntimeException | Error fault) {
             failed(fault);
         }
+        if (isOpen()) {
+            stream.chargedExcept(0);
+        }
         if (method().getType() != MethodType.UNARY) {
             ready();
         }
@@ -170,6 +173,14 @@ abstract class IncomingCall extends Call implements StreamListener {
                 kept = new KeptBytes();
             }
             kept.add(bytes, stream.channel().alloc());
+            countSpareRoom();
+        }
+    }
+
+    /** On a stream of requests, one byte can keep the buffer of many earlier messages. */
+    private void countSpareRoom() {
+        if (kept != null && !method().getType().clientSendsOneMessage()) {
+            stream.chargedExcept(kept.spareBytes());
         }
     }
 
@@ -197,6 +208,7 @@ abstract class IncomingCall extends Call implements StreamListener {
             failed(fault);
             release();
         }
+        countSpareRoom();
     }
 
     private boolean readMessage() {

@@ -19,6 +19,11 @@ final class KeptBytes {
         return size;
     }
 
+    /** The room in the buffers that holds no waiting bytes. */
+    int spareBytes() {
+        return size == 0 ? 0 : chunks.getFirst().readerIndex() + chunks.getLast().writableBytes();
+    }
+
     /** Copies all that is left of a buffer. */
     void add(ByteBuf bytes, ByteBufAllocator allocator) {
         int capacity =

@@ -26,6 +26,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
 /**
  * A client that talks to a {@link ConnectionHandler} without sockets or threads. Netty's codec
@@ -53,6 +54,15 @@ public final class TestClient implements AutoCloseable {
 
     /** Connects, and sends nothing yet. */
     public TestClient(ConnectionSettings settings, RequestHandler requests) {
+        this(settings, requests, _ -> {});
+    }
+
+    /**
+     * @param prepare gets the server's end before it has a handler
+     */
+    public TestClient(
+            ConnectionSettings settings, RequestHandler requests, Consumer<Channel> prepare) {
+        prepare.accept(socket);
         own.config().setAllocator(new UnpooledByteBufAllocator(false));
         socket.pipeline().addLast(new ConnectionHandler(settings, requests));
     }

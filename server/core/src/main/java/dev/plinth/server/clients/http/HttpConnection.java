@@ -68,11 +68,17 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
     /** How long a client may pause in the middle of a body, unless it is a stream of requests. */
     static final long BODY_PAUSE_SECONDS = 60;
 
+    /** The messages that wait come from about one read, and keep its buffer or its text. */
+    private static final int READ_BYTES = 16 << 10;
+
     private final Dispatcher dispatcher;
     private final Consumer<Object> decoded;
 
     /** Received messages that cannot be handled yet. */
     private final ArrayDeque<Object> ahead = new ArrayDeque<>();
+
+    /** Their memory, without their text. */
+    private long aheadWeight;
 
     private @Nullable Exchange exchange;
     private @Nullable Http1Response openResponse;
@@ -114,7 +120,13 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
         decoded.accept(message);
         endBodyPause();
         ahead.add(message);
+        aheadWeight += WeighingDecoder.weigh(message);
         drain(ctx);
+    }
+
+    /** About how much memory the messages take that cannot be handled yet. */
+    long aheadBytes() {
+        return ahead.isEmpty() ? 0 : READ_BYTES + aheadWeight;
     }
 
     @Override
@@ -130,7 +142,9 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
         }
         draining = true;
         while (!ahead.isEmpty() && !(exchange != null && bodyEnded) && hasRoom(ctx)) {
-            handle(ctx, ahead.remove());
+            Object message = ahead.remove();
+            aheadWeight -= WeighingDecoder.weigh(message);
+            handle(ctx, message);
         }
         draining = false;
     }
@@ -385,6 +399,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
     private void releaseAhead() {
         ahead.forEach(ReferenceCountUtil::release);
         ahead.clear();
+        aheadWeight = 0;
     }
 
     @Override

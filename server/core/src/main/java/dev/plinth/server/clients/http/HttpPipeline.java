@@ -1,12 +1,12 @@
 package dev.plinth.server.clients.http;
 
 import dev.plinth.server.http2.ConnectionHandler;
+import dev.plinth.server.http2.ConnectionMeter;
 import dev.plinth.server.http2.ConnectionSettings;
 import dev.plinth.server.http2.RequestHandler;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelPipeline;
 import io.netty.handler.codec.http.HttpDecoderConfig;
-import io.netty.handler.codec.http.HttpRequestDecoder;
 
 /**
  * The handlers for an HTTP connection of either version, including the limits for what a client may
@@ -27,16 +27,17 @@ final class HttpPipeline {
         pipeline.channel().config().setAutoRead(false);
         pipeline.channel().config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
         HeaderDeadline deadline = new HeaderDeadline(HEADERS_SECONDS);
-        pipeline.addLast(
-                deadline,
-                new BareLineFeeds(),
-                new HttpRequestDecoder(
+        WeighingDecoder decoder =
+                new WeighingDecoder(
                         new HttpDecoderConfig()
                                 .setMaxInitialLineLength(REQUEST_LINE_MAX)
                                 .setMaxHeaderSize(HEADERS_MAX)
                                 .setMaxChunkSize(CHUNK_MAX)
-                                .setAllowDuplicateContentLengths(true)),
-                new HttpConnection(dispatcher, deadline::decoded));
+                                .setAllowDuplicateContentLengths(true));
+        HttpConnection connection = new HttpConnection(dispatcher, deadline::decoded);
+        ConnectionMeter.include(
+                pipeline.channel(), () -> decoder.heldBytes() + connection.aheadBytes());
+        pipeline.addLast(deadline, new BareLineFeeds(), decoder, connection);
     }
 
     static void http2(ChannelPipeline pipeline, RequestHandler requests) {

@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.http;
 
+import dev.plinth.server.http2.ConnectionMeter;
 import dev.plinth.server.shared.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -52,6 +53,11 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
         int longBufferBytes() {
             int bytes = internalBuffer().capacity();
             return bytes > USUAL_BUFFER_BYTES ? bytes : 0;
+        }
+
+        /** The call is not charged for a buffer that is not long. */
+        int shortBufferBytes() {
+            return internalBuffer().capacity() - longBufferBytes();
         }
     }
 
@@ -110,6 +116,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
         String decoder = pipeline.context(HttpRequestDecoder.class).name();
         pipeline.addBefore(decoder, null, new WebSocket13FrameEncoder(false));
         pipeline.replace(before.handler(), null, connection);
+        ConnectionMeter.include(before.channel(), connection.frames::shortBufferBytes);
         connection.begin();
         pipeline.replace(decoder, null, connection.frames);
         connection.context().read();

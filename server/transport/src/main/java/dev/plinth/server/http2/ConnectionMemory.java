@@ -1,0 +1,139 @@
+package dev.plinth.server.http2;
+
+import io.netty.channel.Channel;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/**
+ * Bounds what some connections hold together, and no call is charged for. Above the limit, the
+ * owner that holds the most loses its largest connection. So one owner alone may use everything,
+ * and one within its equal share loses nothing.
+ *
+ * <p>It closes connections, because one that is not read keeps what it has, and stops the streams
+ * that could free it. Thread-safe.
+ */
+public final class ConnectionMemory {
+    /** The connections of one owner that hold something. Guarded by the memory's lock. */
+    private static final class Holdings {
+        final Map<ConnectionMeter, Long> connections = new HashMap<>();
+        long bytes;
+    }
+
+    private final long limitBytes;
+    private final Consumer<Channel> onCut;
+    private final Map<Object, Holdings> owners = new HashMap<>();
+    private long heldBytes;
+
+    /** What the connections hold that were cut, until their event loops have freed it. */
+    private final Map<ConnectionMeter, Long> leaving = new HashMap<>();
+
+    private volatile long leavingBytes;
+
+    /**
+     * @param onCut told about each connection that is closed for its memory, on any event loop
+     */
+    public ConnectionMemory(long limitBytes, Consumer<Channel> onCut) {
+        this.limitBytes = limitBytes;
+        this.onCut = onCut;
+    }
+
+    /**
+     * Counts a connection until it closes. Call this before it gets the handlers of its protocol.
+     *
+     * @param owner compared by {@code equals}
+     * @param areCallsCharged whether a gRPC call that stays open has paid for itself elsewhere
+     */
+    public void add(Channel connection, Object owner, boolean areCallsCharged) {
+        connection.pipeline().addFirst(new ConnectionMeter(this, connection, owner, areCallsCharged));
+    }
+
+    /** What counts against the limit now. */
+    public synchronized long heldBytes() {
+        return heldBytes;
+    }
+
+    /** Takes note of what a connection holds, and closes connections until all fits. */
+    void update(ConnectionMeter meter, long bytes) {
+        List<ConnectionMeter> victims = List.of();
+        synchronized (this) {
+            if (leaving.containsKey(meter)) {
+                return;
+            }
+            set(meter, bytes);
+            if (heldBytes > limitBytes) {
+                victims = new ArrayList<>();
+                while (heldBytes > limitBytes) {
+                    victims.add(dropLargest());
+                }
+            }
+        }
+        for (ConnectionMeter victim : victims) {
+            cut(victim);
+        }
+    }
+
+    void cut(ConnectionMeter meter) {
+        onCut.accept(meter.channel);
+        meter.cut();
+    }
+
+    private void set(ConnectionMeter meter, long bytes) {
+        Holdings holdings = owners.computeIfAbsent(meter.owner, _ -> new Holdings());
+        Long before =
+                bytes == 0
+                        ? holdings.connections.remove(meter)
+                        : holdings.connections.put(meter, bytes);
+        long more = bytes - (before == null ? 0 : before);
+        holdings.bytes += more;
+        heldBytes += more;
+        if (holdings.connections.isEmpty()) {
+            owners.remove(meter.owner);
+        }
+    }
+
+    @SuppressWarnings("NonAtomicVolatileUpdate") // under the lock
+    private ConnectionMeter dropLargest() {
+        Holdings richest =
+                Collections.max(owners.values(), Comparator.comparingLong(each -> each.bytes));
+        var largest = Collections.max(richest.connections.entrySet(), Map.Entry.comparingByValue());
+        ConnectionMeter meter = largest.getKey();
+        long bytes = largest.getValue();
+        set(meter, 0);
+        leaving.put(meter, bytes);
+        leavingBytes += bytes;
+        return meter;
+    }
+
+    /**
+     * Whether an owner's connections grow faster than closed ones are freed. A loop reads from all
+     * of its sockets before it frees anything, and compressed headers make megabytes of one read.
+     */
+    boolean isOverrunBy(Object owner) {
+        if (leavingBytes <= 2 * limitBytes) {
+            return false;
+        }
+        synchronized (this) {
+            long bytes =
+                    leaving.entrySet().stream()
+                            .filter(entry -> entry.getKey().owner.equals(owner))
+                            .mapToLong(Map.Entry::getValue)
+                            .sum();
+            return bytes > 2 * limitBytes;
+        }
+    }
+
+    /** The connection has closed, and has freed its memory. */
+    @SuppressWarnings("NonAtomicVolatileUpdate") // under the lock
+    synchronized void remove(ConnectionMeter meter) {
+        set(meter, 0);
+        Long bytes = leaving.remove(meter);
+        if (bytes != null) {
+            leavingBytes -= bytes;
+        }
+    }
+}

@@ -1,0 +1,168 @@
+package dev.plinth.server.http2;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelDuplexHandler;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.channel.ChannelPromise;
+import io.netty.util.ReferenceCountUtil;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tells the {@link ConnectionMemory} what a connection of any protocol holds. It is the handler
+ * next to the socket, and belongs to the event loop.
+ *
+ * <p>It adds a few fields after each read and each flush. While the connection holds little, it
+ * allocates nothing, takes no lock and has no timer.
+ */
+public final class ConnectionMeter extends ChannelDuplexHandler {
+    /** Use counts in whole steps. Less than one is a part of the price of any connection. */
+    static final int STEP_BYTES = 8 << 10;
+
+    /** No event tells that a handler or the socket has taken something. */
+    static final long RECOUNT_MILLIS = 250;
+
+    /** Only a response makes more wait for the socket, and its call is charged for that. */
+    private static final int OUTPUT_BYTES_MAX = 128 << 10;
+
+    /** What a buffer that waits for the socket may take besides twice its content. */
+    private static final int BUFFER_BYTES = 512;
+
+    final Channel channel;
+    final Object owner;
+    final boolean areCallsCharged;
+    private final ConnectionMemory memory;
+    private final List<LongSupplier> parts = new ArrayList<>(2);
+    private long reportedBytes;
+    private boolean isRecountPlanned;
+    private boolean hasLeft;
+    private volatile boolean isCut;
+
+    ConnectionMeter(
+            ConnectionMemory memory, Channel channel, Object owner, boolean areCallsCharged) {
+        this.memory = memory;
+        this.channel = channel;
+        this.owner = owner;
+        this.areCallsCharged = areCallsCharged;
+    }
+
+    static @Nullable ConnectionMeter of(Channel connection) {
+        return connection.pipeline().get(ConnectionMeter.class);
+    }
+
+    /**
+     * Counts a handler's bytes from now on, if the connection's memory is limited. Only on the
+     * event loop.
+     *
+     * @param heldBytes must be cheap
+     */
+    public static void include(Channel connection, LongSupplier heldBytes) {
+        ConnectionMeter meter = of(connection);
+        if (meter != null) {
+            meter.parts.add(heldBytes);
+            // What has waited for the handler does not pass here again.
+            connection.eventLoop().execute(meter::count);
+        }
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext ctx, Object message) {
+        if (!isCut && memory.isOverrunBy(owner)) {
+            memory.cut(this);
+        }
+        if (isCut) {
+            ReferenceCountUtil.release(message);
+        } else {
+            ctx.fireChannelRead(message);
+        }
+    }
+
+    @Override
+    public void channelReadComplete(ChannelHandlerContext ctx) {
+        ctx.fireChannelReadComplete();
+        count();
+    }
+
+    @Override
+    public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
+        boolean isWasteful =
+                message instanceof ByteBuf bytes
+                        && bytes.capacity() > BUFFER_BYTES + 2L * bytes.readableBytes();
+        var _ = ctx.write(isWasteful && isBackedUp() ? trim((ByteBuf) message) : message, promise);
+    }
+
+    private ByteBuf trim(ByteBuf bytes) {
+        try {
+            return channel.alloc().ioBuffer(bytes.readableBytes()).writeBytes(bytes);
+        } finally {
+            bytes.release();
+        }
+    }
+
+    @Override
+    public void flush(ChannelHandlerContext ctx) {
+        ctx.flush();
+        count();
+    }
+
+    /** Null once the connection has closed. Netty's public methods do not count the buffers. */
+    private @Nullable ChannelOutboundBuffer output() {
+        return channel.unsafe().outboundBuffer();
+    }
+
+    private boolean isBackedUp() {
+        ChannelOutboundBuffer output = output();
+        return output != null && !output.isEmpty();
+    }
+
+    private void count() {
+        if (hasLeft || isCut) {
+            return;
+        }
+        long bytes = 0;
+        ChannelOutboundBuffer output = output();
+        if (output != null && !output.isEmpty()) {
+            bytes += Math.min(output.totalPendingWriteBytes(), OUTPUT_BYTES_MAX);
+            bytes += (long) BUFFER_BYTES * output.size();
+        }
+        for (int i = 0; i < parts.size(); i++) {
+            bytes += parts.get(i).getAsLong();
+        }
+        bytes -= bytes % STEP_BYTES;
+        if (bytes > 0 && !isRecountPlanned) {
+            isRecountPlanned = true;
+            var _ =
+                    channel.eventLoop()
+                            .schedule(this::recount, RECOUNT_MILLIS, TimeUnit.MILLISECONDS);
+        }
+        if (bytes != reportedBytes) {
+            reportedBytes = bytes;
+            memory.update(this, bytes);
+        }
+    }
+
+    private void recount() {
+        isRecountPlanned = false;
+        count();
+    }
+
+    /** Any thread. */
+    void cut() {
+        isCut = true;
+        var _ = ConnectionHandler.cut(channel);
+    }
+
+    /** Netty calls this after the other handlers have learned that the connection has closed. */
+    @Override
+    public void handlerRemoved(ChannelHandlerContext ctx) {
+        hasLeft = true;
+        // A planned recount must not keep the handlers in memory.
+        parts.clear();
+        memory.remove(this);
+    }
+}
