@@ -152,6 +152,20 @@ final class Checkpoints {
         }
     }
 
+    /** See {@link Database#commitInSteps}. */
+    void holdBackDuring(Runnable steps) {
+        checkpointing.lock();
+        try {
+            steps.run();
+        } catch (RuntimeException | Error e) {
+            // Before the lock is free, because the current state may be a part of the change.
+            database.fail(e);
+            throw e;
+        } finally {
+            checkpointing.unlock();
+        }
+    }
+
     boolean writeBehind() {
         // The kernel reports a failed write only once, so a checkpoint must not overtake this.
         if (!checkpointing.tryLock()) {

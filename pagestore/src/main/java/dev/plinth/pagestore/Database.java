@@ -227,6 +227,21 @@ public final class Database implements AutoCloseable {
         }
     }
 
+    /**
+     * Runs several write transactions that become durable together or not at all, for a change that
+     * is too large for the memory. Checkpoints wait meanwhile, but new readers see each commit. If
+     * the steps throw, the database accepts no more writes, and keeps its last durable state.
+     *
+     * @param steps must not make a checkpoint, and no thread may close the database while they run
+     * @throws IllegalStateException unless durability is {@link Durability#AT_CHECKPOINT}
+     */
+    public void commitInSteps(Runnable steps) {
+        if (options.durability() != Durability.AT_CHECKPOINT) {
+            throw new IllegalStateException("only checkpoints make several commits atomic");
+        }
+        checkpoints.holdBackDuring(steps);
+    }
+
     // ---------------------------------------------------------------- commit
 
     /** Steps 3 to 6 of {@link WriteTransaction#commit}. */
