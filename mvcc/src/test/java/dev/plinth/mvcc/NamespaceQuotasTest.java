@@ -9,6 +9,7 @@ import dev.plinth.mvcc.quota.NamespaceUsage;
 import dev.plinth.mvcc.quota.PlannedChanges;
 import dev.plinth.mvcc.quota.QuotaExcess;
 import dev.plinth.mvcc.quota.QuotaLimits;
+import java.lang.ref.WeakReference;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -177,6 +178,37 @@ class NamespaceQuotasTest {
             fits.delete(bytes("/a/1"), bytes("/a/2"));
             assertThat(fits.excess()).isNull();
         }
+    }
+
+    @Test
+    void aPlanDoesNotKeepTheKeysThatItDeletes() {
+        put("/plinth/quota//a/", "keys=0");
+        List<WeakReference<byte[]>> visited = new ArrayList<>();
+        PlannedChanges plan =
+                quotas().plan(new LiveKeys() {
+                    @Override
+                    public long sizeOf(byte[] key) {
+                        return 4;
+                    }
+
+                    @Override
+                    public void visit(byte[] key, byte @Nullable [] end, Visitor visitor) {
+                        byte[] found = bytes("/a/1");
+                        visited.add(new WeakReference<>(found));
+                        visitor.visit(found, 4);
+                    }
+
+                    @Override
+                    public byte @Nullable [] valueOf(byte[] key) {
+                        return null;
+                    }
+                });
+
+        plan.delete(bytes("/a/"), bytes("/a0"));
+
+        System.gc();
+        assertThat(visited).hasSize(1).allMatch(key -> key.refersTo(null));
+        assertThat(plan.excess()).isNull();
     }
 
     @Test

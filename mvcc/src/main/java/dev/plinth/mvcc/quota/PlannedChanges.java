@@ -1,6 +1,7 @@
 package dev.plinth.mvcc.quota;
 
 import java.util.Arrays;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -13,10 +14,22 @@ public final class PlannedChanges {
     private final QuotaTable table;
     private final LiveKeys state;
 
-    /** New sizes of the keys that have changed so far. */
+    /** New sizes of the keys that were put, and not deleted afterwards. */
     private final TreeMap<byte[], Long> sizes = new TreeMap<>(Arrays::compareUnsigned);
 
+    /**
+     * The deleted intervals, which do not overlap, from start to end. An empty end means none. The
+     * keys in them may be too many for the heap.
+     */
+    private final TreeMap<byte[], byte[]> deleted = new TreeMap<>(Arrays::compareUnsigned);
+
+    // What deleting the stored keys in them adds to each quota's usage.
+    private final long[] bytesByDeletions;
+    private final long[] keysByDeletions;
+
     PlannedChanges(QuotaTable table, LiveKeys state) {
+        this.bytesByDeletions = new long[table.all().size()];
+        this.keysByDeletions = new long[bytesByDeletions.length];
         this.table = table;
         this.state = state;
     }
@@ -37,13 +50,50 @@ public final class PlannedChanges {
         state.visit(
                 key,
                 end,
-                (found, _) -> {
-                    if (table.covering(found) != QuotaTable.NONE) {
-                        sizes.put(found, LiveKeys.ABSENT);
+                (found, size) -> {
+                    if (!isDeleted(found)) {
+                        count(found, size, LiveKeys.ABSENT, bytesByDeletions, keysByDeletions);
                     }
                 });
         // Earlier puts of the same transaction, whose keys may not exist in the store yet.
-        interval(key, end).replaceAll((_, _) -> LiveKeys.ABSENT);
+        interval(key, end).clear();
+        addDeleted(key, end == null ? Arrays.copyOf(key, key.length + 1) : end);
+    }
+
+    private void addDeleted(byte[] key, byte[] end) {
+        if (!isBefore(key, end)) {
+            return;
+        }
+        byte[] start = isDeleted(key) ? deleted.floorEntry(key).getKey() : key;
+        byte[] last = end;
+        for (Map.Entry<byte[], byte[]> next = deleted.ceilingEntry(start);
+                next != null && isBefore(next.getKey(), last);
+                next = deleted.ceilingEntry(start)) {
+            if (last.length > 0 && isBefore(last, next.getValue())) {
+                last = next.getValue();
+            }
+            deleted.remove(next.getKey());
+        }
+        deleted.put(start, last);
+    }
+
+    private boolean isDeleted(byte[] key) {
+        Map.Entry<byte[], byte[]> interval = deleted.floorEntry(key);
+        return interval != null && isBefore(key, interval.getValue());
+    }
+
+    private static boolean isBefore(byte[] key, byte[] end) {
+        return end.length == 0 || Arrays.compareUnsigned(key, end) < 0;
+    }
+
+    private void count(byte[] key, long before, long after, long[] bytesMore, long[] keysMore) {
+        if (NamespaceQuotas.isQuotaKey(key)) {
+            return;
+        }
+        for (int i = table.covering(key); i != QuotaTable.NONE; i = table.parent(i)) {
+            bytesMore[i] += Math.max(0, after) - Math.max(0, before);
+            keysMore[i] += (after < 0 ? 0 : 1) - (before < 0 ? 0 : 1);
+        }
     }
 
     private SortedMap<byte[], Long> interval(byte[] key, byte @Nullable [] end) {
@@ -58,17 +108,11 @@ public final class PlannedChanges {
 
     /** The first prefix in key order whose limit would be exceeded; null if there is none. */
     public @Nullable QuotaExcess excess() {
-        long[] bytesMore = new long[table.all().size()];
-        long[] keysMore = new long[bytesMore.length];
+        long[] bytesMore = bytesByDeletions.clone();
+        long[] keysMore = keysByDeletions.clone();
         sizes.forEach((key, after) -> {
-            if (NamespaceQuotas.isQuotaKey(key)) {
-                return;
-            }
-            long before = state.sizeOf(key);
-            for (int i = table.covering(key); i != QuotaTable.NONE; i = table.parent(i)) {
-                bytesMore[i] += Math.max(0, after) - Math.max(0, before);
-                keysMore[i] += (after < 0 ? 0 : 1) - (before < 0 ? 0 : 1);
-            }
+            long before = isDeleted(key) ? LiveKeys.ABSENT : state.sizeOf(key);
+            count(key, before, after, bytesMore, keysMore);
         });
         for (int i = 0; i < bytesMore.length; i++) {
             NamespaceUsage usage = table.at(i).usage();
