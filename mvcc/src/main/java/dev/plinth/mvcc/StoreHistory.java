@@ -14,7 +14,9 @@ import dev.plinth.pagestore.UsedPages;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** Reads changes in order of revision, first from the page store, then from the write buffer. */
 final class StoreHistory implements History {
@@ -27,6 +29,18 @@ final class StoreHistory implements History {
     @Override
     public Slice read(
             long from, Predicate<byte[]> wanted, int eventsMax, long bytesMax, int scannedMax) {
+        return Objects.requireNonNull(
+                readWithin(from, wanted, eventsMax, bytesMax, scannedMax, Long.MAX_VALUE));
+    }
+
+    @Override
+    public @Nullable Slice readWithin(
+            long from,
+            Predicate<byte[]> wanted,
+            int eventsMax,
+            long bytesMax,
+            int scannedMax,
+            long revisionBytesMax) {
         Backend backend = store.published().backend();
         int ticket = backend.epochs().pin();
         try {
@@ -39,9 +53,18 @@ final class StoreHistory implements History {
                 return new Slice(List.of(), from - 1, compacted);
             }
             Collector collector =
-                    new Collector(seen.revision(), wanted, eventsMax, bytesMax, scannedMax);
+                    new Collector(
+                            seen.revision(),
+                            wanted,
+                            eventsMax,
+                            bytesMax,
+                            scannedMax,
+                            revisionBytesMax);
             long upTo = collector.read(from, segments, generation);
             collector.used.recheck();
+            if (collector.isTooLarge() && upTo < from) {
+                return null;
+            }
             return new Slice(collector.events, upTo, compacted);
         } finally {
             backend.epochs().unpin(ticket);
@@ -57,16 +80,22 @@ final class StoreHistory implements History {
         private final int eventsMax;
         private final long bytesMax;
         private final int scannedMax;
+        private final long revisionBytesMax;
         private long bytes;
         private int scanned;
         private long lastMain = -1;
+
+        /** The heap for the events of {@link #lastMain}. */
+        private long revisionBytes;
 
         Collector(
                 long current,
                 Predicate<byte[]> wanted,
                 int eventsMax,
                 long bytesMax,
-                int scannedMax) {
+                int scannedMax,
+                long revisionBytesMax) {
+            this.revisionBytesMax = revisionBytesMax;
             this.current = current;
             this.wanted = wanted;
             this.eventsMax = eventsMax;
@@ -76,10 +105,16 @@ final class StoreHistory implements History {
 
         /** Returns the last revision that was read completely. */
         long read(long from, RevisionSegment[] segments, Generation generation) {
-            if (!readStore(from, segments, generation) || !readBuffer(from, segments)) {
-                return lastMain;
+            boolean isAll = readStore(from, segments, generation) && readBuffer(from, segments);
+            if (isTooLarge()) {
+                events.removeIf(event -> event.modRevision() == lastMain);
+                return lastMain - 1;
             }
-            return current;
+            return isAll ? current : lastMain;
+        }
+
+        boolean isTooLarge() {
+            return revisionBytes > revisionBytesMax;
         }
 
         /** Returns false if it stopped early, because we have read enough. */
@@ -129,13 +164,19 @@ final class StoreHistory implements History {
             return true;
         }
 
-        /** Whether we have read enough and {@code main} starts a new revision. */
+        /** Whether we have read enough and {@code main} starts a new revision, or too much. */
         private boolean isFull(long main) {
+            if (isTooLarge()) {
+                return true;
+            }
             return main != lastMain
                     && (events.size() >= eventsMax || bytes >= bytesMax || scanned >= scannedMax);
         }
 
         private void add(long main, boolean tombstone, MemorySegment memory, long at, int length) {
+            if (main != lastMain) {
+                revisionBytes = 0;
+            }
             lastMain = main;
             scanned++;
             pair.wrap(memory, at, length);
@@ -148,6 +189,7 @@ final class StoreHistory implements History {
                             ? WatchEvent.delete(key, main)
                             : WatchEvent.put(key, pair.create(), main, memory, at, length));
             bytes += length;
+            revisionBytes += events.getLast().heapBytes();
         }
     }
 }

@@ -2,6 +2,7 @@ package dev.plinth.mvcc.watch;
 
 import java.util.List;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Past changes, for watchers that have fallen behind. The store implements it; tests of the hub use
@@ -28,4 +29,20 @@ public interface History {
      * @param scannedMax stop at the end of a revision after examining this many changes
      */
     Slice read(long from, Predicate<byte[]> wanted, int eventsMax, long bytesMax, int scannedMax);
+
+    /**
+     * Like {@link #read}, but stops before a revision whose events would take too much heap.
+     *
+     * @param revisionBytesMax for the sum of {@link WatchEvent#heapBytes} in one revision
+     * @return null if that revision is {@code from} itself
+     */
+    default @Nullable Slice readWithin(
+            long from,
+            Predicate<byte[]> wanted,
+            int eventsMax,
+            long bytesMax,
+            int scannedMax,
+            long revisionBytesMax) {
+        return read(from, wanted, eventsMax, bytesMax, scannedMax);
+    }
 }

@@ -20,6 +20,9 @@ public final class WatchEvent {
      */
     private static final int KEPT_RATIO_MAX = 2;
 
+    /** This object, the headers of its arrays, and its places in lists. */
+    private static final int OVERHEAD_BYTES = 96;
+
     private final byte[] key;
     private final boolean delete;
     private final long createRevision;
@@ -65,6 +68,11 @@ public final class WatchEvent {
     /** The key. The array is shared, so do not change it. */
     public byte[] key() {
         return key;
+    }
+
+    /** An estimate of the heap that the event takes, without a previous pair. */
+    public long heapBytes() {
+        return (long) OVERHEAD_BYTES + key.length + encoded.length;
     }
 
     public boolean isDelete() {

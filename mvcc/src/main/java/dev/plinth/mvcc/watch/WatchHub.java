@@ -7,6 +7,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Manages all watchers of a store. A watcher has no queue, just a position: the next revision that
@@ -77,6 +79,13 @@ public final class WatchHub {
 
     private volatile Runnable wakeUp = () -> {};
 
+    // See limitEvents.
+    private volatile long commitBytesMax = Long.MAX_VALUE;
+    private volatile LongSupplier revisionBytesMax = () -> Long.MAX_VALUE;
+
+    /** The heap for the events of the current commit. */
+    private long commitBytes;
+
     /** Creates a hub for a history, given its newest revision. */
     public WatchHub(History history, long revision) {
         this.history = history;
@@ -102,6 +111,18 @@ public final class WatchHub {
      */
     public void onWork(Runnable wakeUp) {
         this.wakeUp = wakeUp;
+    }
+
+    /**
+     * Limits the heap for the events of one revision, which must reach a watcher together.
+     *
+     * @param atOnceBytes if a commit has more, the watchers get them from the history
+     * @param mostBytes a watcher whose keys have more than both is told that the revision is
+     *     compacted. Asked by {@link #doWork}
+     */
+    public void limitEvents(long atOnceBytes, LongSupplier mostBytes) {
+        commitBytesMax = atOnceBytes;
+        revisionBytesMax = () -> Math.max(atOnceBytes, mostBytes.getAsLong());
     }
 
     /** Number of watchers. Takes no lock. */
@@ -188,12 +209,15 @@ public final class WatchHub {
                 return;
             }
             int repeats = 0;
+            commitBytes = 0;
             for (int i = 0; i < changes.count(); i++) {
                 repeats += announce(newRevision, changes, i);
-                if (repeats > REPEATS_MAX) {
+                if (repeats > REPEATS_MAX || commitBytes > commitBytesMax) {
                     concerned.forEach(WatcherGroup::endDelivery);
                     concerned.clear();
-                    leaveToHistory(newRevision);
+                    if (repeats > REPEATS_MAX || !leaveConcernedToHistory(changes)) {
+                        leaveToHistory(newRevision);
+                    }
                     wakeUp();
                     return;
                 }
@@ -229,6 +253,33 @@ public final class WatchHub {
         }
     }
 
+    /**
+     * Makes only those watchers fall behind that want a change, so that a compaction cannot cancel
+     * the others. Returns false if it gives up, because too many watchers filter them out.
+     */
+    private boolean leaveConcernedToHistory(Changes changes) {
+        long passed = 0;
+        for (int i = 0; i < changes.count() && !synced.isEmpty(); i++) {
+            synced.visit(changes.key(i), addToFound);
+            boolean isDelete = changes.isTombstone(i);
+            for (WatcherGroup group : found) {
+                for (int w = group.count() - 1; w >= 0; w--) {
+                    Watcher watcher = group.get(w);
+                    if (watcher.next > revision || (isDelete ? watcher.noDelete : watcher.noPut)) {
+                        passed++;
+                    } else {
+                        fallBehind(watcher, revision);
+                    }
+                }
+            }
+            found.clear();
+            if (passed > (long) REPEATS_MAX + i) {
+                return false;
+            }
+        }
+        return true;
+    }
+
     /** Returns how many groups besides the first want the change. */
     private int announce(long newRevision, Changes changes, int i) {
         synced.visit(changes.key(i), addToFound);
@@ -236,6 +287,7 @@ public final class WatchHub {
             return 0;
         }
         WatchEvent event = event(newRevision, changes, i);
+        commitBytes += event.heapBytes();
         for (int g = 0; g < found.size(); g++) {
             if (found.get(g).collect(event)) {
                 concerned.add(found.get(g));
@@ -346,15 +398,23 @@ public final class WatchHub {
             return 0;
         }
         History.Slice slice = readIntact(from, wanted);
+        while (slice == null) {
+            if (narrow(round, wanted, from)) {
+                wanted = indexOf(round);
+                slice = readIntact(from, wanted);
+            } else {
+                slice = lost(from);
+            }
+        }
         int watchersMax = 1 + REPEATS_MAX / Math.max(1, slice.events().size());
         lock.lock();
         try {
             if (round.size() > watchersMax) {
                 // The others keep their places in the queue.
-                round.removeIf(watcher -> watcher.next > slice.upTo());
+                long upTo = slice.upTo();
+                round.removeIf(watcher -> watcher.next > upTo);
                 round.subList(Math.min(watchersMax, round.size()), round.size()).clear();
-                wanted = new WatcherIndex();
-                round.forEach(wanted::add);
+                wanted = indexOf(round);
             }
             int moved = serve(round, wanted, slice);
             flushTouched();
@@ -365,20 +425,61 @@ public final class WatchHub {
     }
 
     /**
+     * Leaves about half of the intervals in a round whose first revision has too many events, so
+     * that nobody is cancelled for the keys of another. Returns false if only one is left.
+     */
+    private boolean narrow(List<Watcher> round, WatcherIndex wanted, long from) {
+        lock.lock();
+        try {
+            int before = round.size();
+            round.removeIf(watcher -> watcher.next != from);
+            List<WatcherGroup> groups = round.stream().map(wanted::groupOf).distinct().toList();
+            List<WatcherGroup> kept = groups.subList(0, (groups.size() + 1) / 2);
+            round.removeIf(watcher -> !kept.contains(wanted.groupOf(watcher)));
+            return round.size() < before;
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private WatcherIndex indexOf(List<Watcher> round) {
+        WatcherIndex index = new WatcherIndex();
+        lock.lock();
+        try {
+            round.forEach(index::add);
+        } finally {
+            lock.unlock();
+        }
+        return index;
+    }
+
+    /** Makes a revision count as compacted. */
+    private static History.Slice lost(long revision) {
+        return new History.Slice(List.of(), revision, revision + 1);
+    }
+
+    /**
      * Reads less and less until no damaged page is in the way. If {@code from} itself needs one,
      * that revision counts as compacted: clients know how to recover from that, while Go's client
      * hides the reason of any other cancellation. Watchers at later positions stay.
+     *
+     * @return null if {@code from} has too many events
      */
-    private History.Slice readIntact(long from, WatcherIndex wanted) {
+    private History.@Nullable Slice readIntact(long from, WatcherIndex wanted) {
         for (int scannedMax = SCANNED_PER_ROUND; scannedMax > 0; scannedMax /= 2) {
             try {
-                return history.read(
-                        from, wanted::concerns, EVENTS_PER_ROUND, BYTES_PER_ROUND, scannedMax);
+                return history.readWithin(
+                        from,
+                        wanted::concerns,
+                        EVENTS_PER_ROUND,
+                        BYTES_PER_ROUND,
+                        scannedMax,
+                        revisionBytesMax.getAsLong());
             } catch (DatabaseException.Corrupted _) {
                 // The database has told its listener.
             }
         }
-        return new History.Slice(List.of(), from, from + 1);
+        return lost(from);
     }
 
     /**

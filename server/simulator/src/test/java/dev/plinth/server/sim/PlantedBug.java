@@ -44,7 +44,8 @@ public enum PlantedBug {
             in("dev.plinth.mvcc.backend.Backend", "seal", oneLess("consistentIndex"))),
 
     /** A watcher that reads history starts one revision too late. */
-    EVENT_DROPPED_AT_RESUME(in("dev.plinth.mvcc.StoreHistory", "read", withFirstLongOneMore())),
+    EVENT_DROPPED_AT_RESUME(
+            in("dev.plinth.mvcc.StoreHistory", "readWithin", withFirstLongOneMore())),
 
     /** A lagging watcher is told that it is up to date. */
     PROGRESS_OF_LAGGING_WATCHER(
