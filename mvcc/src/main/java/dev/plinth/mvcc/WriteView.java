@@ -34,6 +34,9 @@ public final class WriteView implements ReadView {
     /** A delete copies this many keys out of the index at a time. */
     private static final int DELETED_AT_ONCE = 1024;
 
+    /** It stops earlier if they are this long together. */
+    private static final int DELETED_BYTES_AT_ONCE = 256 << 10;
+
     private final KeyValueStore store;
     private final Lessor lessor;
     private final NamespaceQuotas quotas;
@@ -227,23 +230,36 @@ public final class WriteView implements ReadView {
             return delete(key) ? 1 : 0;
         }
         long deleted = 0;
-        List<byte[]> keys = new ArrayList<>();
-        for (byte[] from = key; ; from = keys.getLast()) {
-            keys.clear();
+        for (byte[] from = key; ; ) {
+            KeyBatch batch = new KeyBatch();
             indexReader.scan(
                     index.root(),
                     from,
                     end,
                     beginRevision + 1,
-                    (reader, found) -> {
-                        keys.add(reader.currentKey());
-                        return keys.size() < DELETED_AT_ONCE;
-                    });
-            keys.forEach(this::delete);
-            deleted += keys.size();
-            if (keys.size() < DELETED_AT_ONCE) {
+                    (reader, found) -> batch.add(reader.currentKey()));
+            batch.keys.forEach(this::delete);
+            deleted += batch.keys.size();
+            if (batch.hasRoom()) {
                 return deleted;
             }
+            from = batch.keys.getLast();
+        }
+    }
+
+    private static final class KeyBatch {
+        private final List<byte[]> keys = new ArrayList<>();
+        private long bytes;
+
+        /** Returns whether there is room for another key. */
+        boolean add(byte[] key) {
+            keys.add(key);
+            bytes += key.length;
+            return hasRoom();
+        }
+
+        boolean hasRoom() {
+            return keys.size() < DELETED_AT_ONCE && bytes < DELETED_BYTES_AT_ONCE;
         }
     }
 
@@ -273,7 +289,11 @@ public final class WriteView implements ReadView {
 
     private void recordChange(byte[] key, boolean tombstone, long create) {
         RevisionBuffer buffer = backend.revisions();
-        changes.add(key, tombstone, create, buffer.lastSegment(), buffer.lastEntry());
+        if (buffer.hasSpilled(beginRevision + 1)) {
+            changes.addSpilled(buffer, beginRevision + 1);
+        } else {
+            changes.add(key, tombstone, create, buffer.lastSegment(), buffer.lastEntry());
+        }
         backend.revisionAppended();
         sub++;
     }

@@ -17,6 +17,7 @@ import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.Disk;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -207,6 +208,25 @@ public final class Backend implements AutoCloseable {
     /** Sets another such size. It is asked before each entry. */
     public void limitBuffer(LongSupplier bytes) {
         bufferBytesMax = bytes;
+    }
+
+    /**
+     * Limits the memory for applying and flushing one transaction, however much it changes. Each
+     * time its changes take so many bytes of heap, they move to a scratch file, which has no name
+     * and is gone after their flush. Call this once, before the first write.
+     *
+     * <p>If that file cannot be written, the change throws {@link DatabaseException.Failed}, and
+     * the caller must {@linkplain #abandonEntry abandon its entry}. If the flush of such a
+     * transaction fails, the database accepts no more writes.
+     *
+     * @param path the file's name while it is created. A crash may leave an empty file there
+     * @param bytes from 1 to 1 GiB
+     */
+    public void spillTo(Disk disk, Path path, int bytes) {
+        if (bytes < 1 || bytes > 1 << 30) {
+            throw new IllegalArgumentException("cannot spill after " + bytes + " bytes");
+        }
+        revisions.spillTo(disk, path, bytes, epochs);
     }
 
     /**
@@ -635,6 +655,11 @@ public final class Backend implements AutoCloseable {
     /** Number of bytes in the write buffer that are not flushed yet. */
     public long bufferedBytes() {
         return revisions.bufferedBytes();
+    }
+
+    /** The part of {@link #bufferedBytes} that has not {@linkplain #spillTo spilled}. */
+    public long bufferedHeapBytes() {
+        return revisions.heapBytes();
     }
 
     /**

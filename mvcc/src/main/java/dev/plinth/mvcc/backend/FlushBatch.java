@@ -1,6 +1,7 @@
 package dev.plinth.mvcc.backend;
 
 import dev.plinth.mvcc.buffer.RevisionSegment;
+import dev.plinth.mvcc.buffer.SpilledSegment;
 import dev.plinth.mvcc.codec.Bytes;
 import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.pagestore.Bucket;
@@ -30,14 +31,52 @@ final class FlushBatch {
 
     /**
      * Writes the changes and their consistent index in one transaction, unless an earlier call has
-     * done so.
+     * done so. After a spill, it takes several, which only become durable together.
      */
     void commit(Database database) {
         if (isCommitted) {
             return;
         }
+        if (hasSpilled()) {
+            database.commitInSteps(() -> commitRest(database, commitSpilled(database)));
+        } else {
+            commitRest(database, 0);
+        }
+        isCommitted = true;
+    }
+
+    private boolean hasSpilled() {
+        for (RevisionSegment segment : segments) {
+            if (segment instanceof SpilledSegment) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Commits after each spilled segment, because a transaction has all its pages in memory.
+     * Returns the index of the segment after the last of them.
+     */
+    private int commitSpilled(Database database) {
+        int from = 0;
+        for (int i = 0; i < segments.length; i++) {
+            if (segments[i] instanceof SpilledSegment spilled) {
+                try (WriteTransaction write = database.beginWrite()) {
+                    appendRevisions(write, from, i + 1);
+                    write.commit();
+                }
+                // Only the commit copies the pairs.
+                spilled.requireIntact();
+                from = i + 1;
+            }
+        }
+        return from;
+    }
+
+    private void commitRest(Database database, int from) {
         try (WriteTransaction write = database.beginWrite()) {
-            appendRevisions(write);
+            appendRevisions(write, from, segments.length);
             SmallBuckets.write(write, changes);
             if (index > 0) {
                 Bucket meta = Backend.bucket(write, SchemaBucket.META);
@@ -48,15 +87,15 @@ final class FlushBatch {
             }
             write.commit();
         }
-        isCommitted = true;
     }
 
-    private void appendRevisions(WriteTransaction write) {
+    private void appendRevisions(WriteTransaction write, int from, int to) {
         Bucket bucket = Backend.bucket(write, SchemaBucket.KEY);
         bucket.setFillPercent(FILL_PERCENT);
         byte[] put = RevisionKey.encode(0, 0, false);
         byte[] tombstone = RevisionKey.encode(0, 0, true);
-        for (RevisionSegment segment : segments) {
+        for (int i = from; i < to; i++) {
+            RevisionSegment segment = segments[i];
             // All of them. The method adds 1, so the maximum could overflow.
             int entries = segment.entriesUpTo(Long.MAX_VALUE - 1);
             for (int entry = 0; entry < entries; entry++) {

@@ -102,6 +102,7 @@ final class Flusher {
         for (RevisionSegment segment : batch.segments) {
             backend.indexSupport().count(segment.entriesUpTo(Long.MAX_VALUE - 1), segment.bytes());
         }
+        var _ = backend.revisions().closeUnreadFiles();
         // Never 0, which would mean that nothing was flushed.
         return Math.max(batch.operations, 1);
     }
@@ -174,7 +175,8 @@ final class Flusher {
             flushLock.lock();
             try {
                 index = flushedIndex;
-                isCheckpointWanted = false;
+                // Nothing else would come back for a large file that still has a reader.
+                isCheckpointWanted = backend.revisions().closeUnreadFiles();
                 generations.closeUnread();
             } finally {
                 flushLock.unlock();
@@ -215,6 +217,7 @@ final class Flusher {
                     } finally {
                         // Also after an error, so that another start in this process can open it.
                         generations.close();
+                        backend.revisions().closeFiles();
                         isClosed = true;
                         database.close();
                     }

@@ -1,8 +1,13 @@
 package dev.plinth.mvcc.buffer;
 
+import dev.plinth.mvcc.reclaim.Epochs;
+import dev.plinth.walio.io.Disk;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
+import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The write buffer of bucket {@code key}: applied revisions that are not in the page store yet.
@@ -10,6 +15,10 @@ import java.util.Arrays;
  * <p>The apply thread appends. The committer takes sealed segments and drops them once the page
  * store has them. Both change the list of segments while holding this object's monitor for a few
  * instructions. Readers get the list as an immutable array.
+ *
+ * <p>After {@link #spillTo}, a transaction that outgrows a limit <em>spills</em>: one {@link
+ * SpilledSegment} replaces the segments that it has opened. Nobody has sealed those, because a
+ * transaction holds the apply lock. A reader with an older list just keeps them on the heap.
  */
 public final class RevisionBuffer {
     private static final RevisionSegment[] NONE = {};
@@ -47,20 +56,71 @@ public final class RevisionBuffer {
 
     private int lastOffset;
 
+    private volatile @Nullable ScratchSpace scratch;
+    private int spillBytes = Integer.MAX_VALUE;
+
+    /** The last transaction that has spilled. */
+    private long spilledMain = -1;
+
+    /** The part of {@link #bufferedBytes} that is in scratch files. Written with the monitor. */
+    private volatile long spilledBytes;
+
+    /** Makes transactions spill when their segments take so many bytes. Call this once, first. */
+    public void spillTo(Disk disk, Path path, int bytes, Epochs epochs) {
+        spillBytes = bytes;
+        scratch = new ScratchSpace(disk, path, epochs);
+    }
+
     /**
      * Makes room for the next revision.
      *
      * @return the array in which the caller must write the encoded pair at {@link #lastOffset}
+     * @throws dev.plinth.pagestore.error.DatabaseException.Failed if it cannot spill
      */
     public byte[] append(long main, int sub, boolean tombstone, int bytes) {
         if (!open.hasRoom(bytes)) {
             closeSegment();
+            spillIfLarge(main);
             openSegment(new RevisionSegment(main, sub, segmentBytes(bytes), segmentEntries()));
         }
         lastOffset = open.append(main, tombstone, bytes);
         // Cheaper than a volatile write, and there is no other writer.
         APPENDED.setRelease(this, appendedBytes + bytes);
         return open.data();
+    }
+
+    private void spillIfLarge(long main) {
+        ScratchSpace space = scratch;
+        if (space == null) {
+            return;
+        }
+        RevisionSegment[] all = segments;
+        int first = all.length;
+        long heapBytes = 0;
+        while (first > 0
+                && all[first - 1].firstMain == main
+                && !(all[first - 1] instanceof SpilledSegment)) {
+            first--;
+            heapBytes += Math.max(all[first].capacityBytes(), all[first].bytes());
+        }
+        if (heapBytes >= spillBytes) {
+            List<RevisionSegment> parts = Arrays.asList(all).subList(first, all.length);
+            replaceLast(parts.size(), space.write(parts));
+            spilledMain = main;
+        }
+    }
+
+    /** Counts from the end, because the committer may have dropped the first ones meanwhile. */
+    private synchronized void replaceLast(int count, SpilledSegment spilled) {
+        RevisionSegment[] shorter = Arrays.copyOf(segments, segments.length - count + 1);
+        shorter[shorter.length - 1] = spilled;
+        segments = shorter;
+        spilledBytes += spilled.bytes();
+    }
+
+    /** Whether the current transaction, which has this revision, has spilled. */
+    public boolean hasSpilled(long main) {
+        return spilledMain == main;
     }
 
     /** Whether a value is worth sharing: it is long, and keeps little else in memory. */
@@ -85,7 +145,7 @@ public final class RevisionBuffer {
      * than that one used. The tombstones of a large delete would otherwise take twice their size.
      */
     private int segmentBytes(int firstPairBytes) {
-        if (firstPairBytes > RevisionSegment.DATA_BYTES / 4) {
+        if (firstPairBytes > Math.min(RevisionSegment.DATA_BYTES, spillBytes) / 4) {
             return firstPairBytes;
         }
         long wanted =
@@ -136,6 +196,10 @@ public final class RevisionBuffer {
      */
     public RevisionSegment[] seal() {
         closeSegment();
+        ScratchSpace space = scratch;
+        if (space != null) {
+            space.seal();
+        }
         return segments;
     }
 
@@ -149,13 +213,48 @@ public final class RevisionBuffer {
     }
 
     /** Drops the first {@code count} segments, because the page store has them now. */
-    public synchronized void drop(int count) {
-        long bytes = 0;
-        for (int i = 0; i < count; i++) {
-            bytes += segments[i].bytes();
+    public void drop(int count) {
+        RevisionSegment[] before = removeFirst(count);
+        ScratchSpace space = scratch;
+        for (int i = 0; space != null && i < count; i++) {
+            if (before[i] instanceof SpilledSegment spilled) {
+                space.retire(spilled.file());
+            }
         }
-        segments = Arrays.copyOfRange(segments, count, segments.length);
+    }
+
+    /** Returns the list as it was. */
+    private synchronized RevisionSegment[] removeFirst(int count) {
+        RevisionSegment[] before = segments;
+        long bytes = 0;
+        long spilled = 0;
+        for (int i = 0; i < count; i++) {
+            bytes += before[i].bytes();
+            spilled += before[i] instanceof SpilledSegment ? before[i].bytes() : 0;
+        }
+        segments = Arrays.copyOfRange(before, count, before.length);
         droppedBytes += bytes;
+        spilledBytes -= spilled;
+        return before;
+    }
+
+    /** Closes the files of dropped segments. Returns whether a reader still needs one. */
+    public boolean closeUnreadFiles() {
+        ScratchSpace space = scratch;
+        return space != null && space.closeUnread();
+    }
+
+    /** Closes all scratch files. Call this when there are no readers any more. */
+    public void closeFiles() {
+        ScratchSpace space = scratch;
+        if (space != null) {
+            space.close();
+        }
+    }
+
+    /** {@link #bufferedBytes} without what has spilled. */
+    public long heapBytes() {
+        return Math.max(0, bufferedBytes() - spilledBytes);
     }
 
     /**

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * only the fields around it. A flush copies the pieces straight into the page. The first reader
  * that needs the pair in one piece joins them, and its copy takes the place of that array.
  */
-public final class RevisionSegment implements ValueSource {
+public sealed class RevisionSegment implements ValueSource permits SpilledSegment {
     static final int ENTRIES = 1024;
     static final int DATA_BYTES = 192 << 10;
 
@@ -40,8 +40,8 @@ public final class RevisionSegment implements ValueSource {
         }
     }
 
-    private final long firstMain;
-    private final int firstSub;
+    final long firstMain;
+    final int firstSub;
     private final byte[] data;
     private final MemorySegment memory;
     private final int[] entryOfMain;

@@ -1,0 +1,85 @@
+package dev.plinth.mvcc.buffer;
+
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.Mapping;
+import dev.plinth.walio.io.OpenFlag;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A file without a name, for the spilled segments of one flush. It is never synced, because the log
+ * has the entries that made them. Each mapping is at least twice as long as the previous one, so a
+ * file of a terabyte has about twenty. {@link ScratchSpace} guards it.
+ */
+final class ScratchFile {
+    private final DiskFile file;
+    private final List<Mapping> mappings = new ArrayList<>();
+    private long sizeBytes;
+
+    private ScratchFile(DiskFile file) {
+        this.file = file;
+    }
+
+    static ScratchFile create(Disk disk, Path path) {
+        ScratchFile created = null;
+        try {
+            created =
+                    new ScratchFile(
+                            disk.open(
+                                    path,
+                                    Disk.OWNER_FILE,
+                                    OpenFlag.READ,
+                                    OpenFlag.WRITE,
+                                    OpenFlag.CREATE,
+                                    OpenFlag.TRUNCATE));
+            disk.unlink(path);
+            return created;
+        } catch (IOException e) {
+            if (created != null) {
+                created.close();
+            }
+            throw new DatabaseException.Failed(path, "create", e);
+        }
+    }
+
+    Path path() {
+        return file.path();
+    }
+
+    /** Writes native memory. Returns the same bytes in a mapping, valid until {@link #close}. */
+    MemorySegment append(MemorySegment bytes) {
+        long start = sizeBytes;
+        long end = start + bytes.byteSize();
+        try {
+            file.pwrite(bytes, start);
+            if (mappings.isEmpty() || mappings.getLast().segment().byteSize() < end) {
+                mappings.add(file.map(0, 2 * end, false));
+            }
+        } catch (IOException e) {
+            throw new DatabaseException.Failed(path(), "write", e);
+        }
+        sizeBytes = end;
+        return mappings.getLast().segment().asSlice(start, end - start);
+    }
+
+    /** Closes the descriptor. The mappings keep the file. */
+    void endWriting() {
+        try {
+            file.close();
+        } catch (IOException _) {
+            // If a write was lost, the checksum of its segment tells.
+        }
+    }
+
+    /** Gives the space back to the file system. */
+    void close() {
+        endWriting();
+        mappings.forEach(Mapping::close);
+        mappings.clear();
+    }
+}
