@@ -43,6 +43,12 @@ public final class KeyspaceEngines implements ReplicaEngines {
      */
     private static final long FLUSH_BYTES = 128 << 10;
 
+    /**
+     * More than the usual largest request, so that only an entry that writes more than its own size
+     * needs a scratch file.
+     */
+    private static final int SPILL_BYTES = 2 << 20;
+
     /** The least that is worth guaranteeing: two calls at once, and about 2,000 keys. */
     private static final Map<Kind, Long> LEAST_BYTES =
             Map.of(Kind.CALLS, 14L << 10, Kind.INDEX, 128L << 10);
@@ -90,6 +96,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
                                         .withAllocationStepBytes(GROWTH_BYTES)
                                         .withPopulate(false),
                                 withSmallBuffer(EngineOptions.SERVER.backend()))
+                        .withSpillBytes(SPILL_BYTES)
                         .forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes);
         mainMemory = memory;
         for (Kind kind : Kind.values()) {

@@ -12,7 +12,9 @@ import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.memory.Allowance;
 import dev.plinth.server.shared.memory.MemoryPlan;
+import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.shared.observe.ByteSizes;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
@@ -187,6 +189,9 @@ public final class EngineOpener {
                                 MemoryPlan.ofProcess().restoreBytes(),
                                 config.identity().isKeyspace() ? KEYSPACES_SORT_BYTES : null));
         parts.onClose("store", store);
+        if (options.spillBytes() > 0) {
+            limitEvents(store, opener.share().of(MemoryShare.Kind.REQUESTS));
+        }
         store.compactor()
                 .observe(new SpaceLog(slot, store.compactor()::deletedEntries, clock, log));
         if (store.compactRevision() >= 0) {
@@ -310,6 +315,14 @@ public final class EngineOpener {
                     "cannot take over the database of a leader's snapshot: " + e.getMessage(), e);
         }
         slot.set(openBackend(opener, dir));
+    }
+
+    /** An event has its key twice, so those of a transaction that does not spill may be larger. */
+    private void limitEvents(KeyValueStore store, Allowance budget) {
+        store.watchHub()
+                .limitEvents(
+                        2L * options.spillBytes(),
+                        () -> budget.totalBytes() == 0 ? Long.MAX_VALUE : budget.limitBytes());
     }
 
     static LessorOptions lessorOptions(

@@ -18,6 +18,9 @@ public final class BackendOpener {
     /** etcd only logs this after ten seconds, but an operator should know immediately. */
     private static final long LOCK_NOTICE_NANOS = 100_000_000L;
 
+    /** {@link DataDir#removeLeftovers} knows the beginning of this name. */
+    private static final String SCRATCH_NAME = "tmp.spill";
+
     private final ServerConfig config;
     private final EngineOptions options;
     private final Disk disk;
@@ -50,7 +53,7 @@ public final class BackendOpener {
         Allowance buffer =
                 share.of(MemoryShare.Kind.WRITE_BUFFER)
                         .outOf(backend::usualBufferBytesMax)
-                        .watch(backend::bufferedBytes);
+                        .watch(backend::bufferedHeapBytes);
         backend.limitBuffer(() -> {
             buffer.refresh();
             return buffer.limitBytes();
@@ -96,6 +99,9 @@ public final class BackendOpener {
             throw e;
         }
         limitBuffer(backend);
+        if (options.spillBytes() > 0) {
+            backend.spillTo(disk, file.resolveSibling(SCRATCH_NAME), options.spillBytes());
+        }
         if (options.wal().isElastic()) {
             backend.restWhenIdle();
         }

@@ -15,13 +15,15 @@ import java.util.function.LongSupplier;
  * @param backend when buffered changes become durable; flags for the batch size take precedence
  * @param memoryBytes the memory of the machine or the container
  * @param exactSnapshotCountMax up to this {@code --snapshot-count}, a snapshot forces a checkpoint
+ * @param spillBytes see {@link Backend#spillTo}; 0 keeps all changes and their events on the heap
  */
 public record EngineOptions(
         WalOptions wal,
         Options database,
         BackendOptions backend,
         LongSupplier memoryBytes,
-        long exactSnapshotCountMax) {
+        long exactSnapshotCountMax,
+        int spillBytes) {
     /** Such counts ask for snapshots at any price. Under larger ones, writes must not wait. */
     private static final long EXACT_SNAPSHOT_COUNT_MAX = 20;
 
@@ -33,6 +35,16 @@ public record EngineOptions(
                     BackendOptions.DEFAULT,
                     () -> Long.MAX_VALUE,
                     EXACT_SNAPSHOT_COUNT_MAX);
+
+    /** Settings for a store that has the heap to itself. */
+    public EngineOptions(
+            WalOptions wal,
+            Options database,
+            BackendOptions backend,
+            LongSupplier memoryBytes,
+            long exactSnapshotCountMax) {
+        this(wal, database, backend, memoryBytes, exactSnapshotCountMax, 0);
+    }
 
     /** Settings for a database that fits into the memory, and whose snapshots can wait. */
     public EngineOptions(WalOptions wal, Options database, BackendOptions backend) {
@@ -55,6 +67,12 @@ public record EngineOptions(
                         backend.checkpointIntervalNanos(),
                         plan.bufferBytes(backend.checkpointBytes())),
                 totalBytes,
-                exactSnapshotCountMax);
+                exactSnapshotCountMax,
+                spillBytes);
+    }
+
+    /** The same with another {@link #spillBytes}. */
+    public EngineOptions withSpillBytes(int bytes) {
+        return new EngineOptions(wal, database, backend, memoryBytes, exactSnapshotCountMax, bytes);
     }
 }

@@ -56,7 +56,9 @@ final class SmallEngines implements ReplicaEngines {
                         limits.checkpointNanos(),
                         limits.checkpointBytes()),
                 () -> Long.MAX_VALUE,
-                limits.exactSnapshotCountMax());
+                limits.exactSnapshotCountMax(),
+                // With a single byte, each transaction with two changes spills.
+                process.world.options.seed() % 3 == 1 ? 1 : usual.spillBytes());
     }
 
     @Override
