@@ -10,7 +10,6 @@ import dev.plinth.server.clients.serving.StoreServices;
 import dev.plinth.server.http2.ConnectionHandler;
 import dev.plinth.server.http2.ConnectionMemory;
 import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.memory.MemoryPlan;
 import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.tls.RemoteIdentity;
@@ -37,10 +36,6 @@ final class Doorway {
     /** How long a refused connection stays open, so that its client can learn the reason. */
     private static final long REFUSED_SECONDS = 10;
 
-    /** What all connections but the main store's may hold besides their calls. */
-    private static final long HELD_BYTES_MAX =
-            Math.max(16L << 20, MemoryPlan.ofProcess().heapBytes() / 16);
-
     private static final AttributeKey<Connection> CONNECTION =
             AttributeKey.valueOf(Doorway.class, "connection");
 
@@ -51,14 +46,16 @@ final class Doorway {
     private final LineAllowance warnings;
     private final Log log;
     private final Map<Long, TenantServices> services = new ConcurrentHashMap<>();
-    private final ConnectionMemory memory = new ConnectionMemory(HELD_BYTES_MAX, this::warnOfCut);
+    private final ConnectionMemory memory;
 
     /**
+     * @param heldBytesMax what all connections but the main store's may hold besides their calls
      * @param mainMetrics filters the metrics for the main store's clients
      */
     Doorway(
             Reception reception,
             ClientPorts ports,
+            long heldBytesMax,
             UnaryOperator<String> mainMetrics,
             Consumer<Refusal> onRefusal,
             InstantSource clock,
@@ -69,6 +66,7 @@ final class Doorway {
         this.onRefusal = onRefusal;
         this.warnings = new LineAllowance(clock);
         this.log = log;
+        this.memory = new ConnectionMemory(heldBytesMax, this::warnOfCut);
     }
 
     /**
@@ -93,6 +91,7 @@ final class Doorway {
             @Override
             public void accepted(Channel channel) {
                 Connection connection = connection(channel);
+                memory.addNew(channel, Shares.STRANGERS);
                 reception.accepted(connection);
                 connection.leaveOnClose();
             }
@@ -186,6 +185,7 @@ final class Doorway {
                 // The port is open for the keyspaces. This client should try another member.
                 cut();
             } else {
+                memory.exempt(channel);
                 leadTo(main.destination());
             }
         }

@@ -13,6 +13,7 @@ import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.memory.MemoryPlan;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.threads.CallThreads;
 import java.time.Instant;
@@ -79,6 +80,7 @@ public final class Entrance implements AutoCloseable {
                 new Doorway(
                         reception,
                         clients,
+                        MemoryPlan.ofProcess().tenantConnectionBytes(),
                         page -> isOpenToTenants(member) ? KeyspaceMetrics.withoutNames(page) : page,
                         why -> metrics.refused(why.label()),
                         () -> Instant.ofEpochMilli(around.clock().wallMillis()),

@@ -6,6 +6,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.status.DiskWatchdog;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
@@ -21,6 +22,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The keyspaces of one of two members, as a test sets them. */
@@ -57,9 +59,14 @@ final class FakeKeyspaces implements LocalKeyspaces {
         return replica(clusterId, member, () -> false);
     }
 
-    @SuppressWarnings("ReferenceEquality") // this is its equals
     static Replica replica(
             long clusterId, @Nullable RunningMember member, BooleanSupplier isLearner) {
+        return replicaWith(clusterId, () -> Objects.requireNonNull(member).services(), isLearner);
+    }
+
+    @SuppressWarnings("ReferenceEquality") // this is its equals
+    static Replica replicaWith(
+            long clusterId, Supplier<ServiceContext> services, BooleanSupplier isLearner) {
         return (Replica)
                 Proxy.newProxyInstance(
                         Replica.class.getClassLoader(),
@@ -70,7 +77,7 @@ final class FakeKeyspaces implements LocalKeyspaces {
                                     case "isAnnounced" -> true;
                                     case "refusesAsLearner" -> isLearner.getAsBoolean();
                                     case "end" -> null;
-                                    case "services" -> Objects.requireNonNull(member).services();
+                                    case "services" -> services.get();
                                     case "addedCalls" -> Map.of();
                                     case "watchdog" -> (DiskWatchdog) () -> null;
                                     case "equals" -> self == arguments[0];

@@ -1,13 +1,17 @@
 package dev.plinth.server.http2;
 
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelPipeline;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NoSuchElementException;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Bounds what some connections hold together, and no call is charged for. Above the limit, the
@@ -43,13 +47,47 @@ public final class ConnectionMemory {
     }
 
     /**
+     * Counts a connection that was just accepted, and what TLS keeps for it if it has TLS. Once the
+     * handshake is done, {@link #add} or {@link #exempt} follows. Only on its event loop.
+     *
+     * @param owner that of all connections whose real one is not known yet
+     */
+    public void addNew(Channel connection, Object owner) {
+        TlsBacklog tls = new TlsBacklog();
+        ConnectionMeter meter = new ConnectionMeter(this, connection, owner, false, tls);
+        connection.pipeline().addFirst(tls).addFirst(meter);
+    }
+
+    /** Stops counting a connection. Call this before it gets the handlers of its protocol. */
+    public void exempt(Channel connection) {
+        removeHandler(connection, ConnectionMeter.of(connection));
+        removeHandler(connection, connection.pipeline().get(TlsBacklog.class));
+    }
+
+    static void removeHandler(Channel connection, @Nullable ChannelHandler handler) {
+        try {
+            if (handler != null) {
+                connection.pipeline().remove(handler);
+            }
+        } catch (NoSuchElementException _) {
+            // Another thread has removed it, for example because the connection has closed.
+        }
+    }
+
+    /**
      * Counts a connection until it closes. Call this before it gets the handlers of its protocol.
      *
      * @param owner compared by {@code equals}
      * @param areCallsCharged whether a gRPC call that stays open has paid for itself elsewhere
      */
     public void add(Channel connection, Object owner, boolean areCallsCharged) {
-        connection.pipeline().addFirst(new ConnectionMeter(this, connection, owner, areCallsCharged));
+        ChannelPipeline pipeline = connection.pipeline();
+        removeHandler(connection, ConnectionMeter.of(connection));
+        TlsBacklog tls = pipeline.get(TlsBacklog.class);
+        if (tls != null) {
+            pipeline.addLast(tls.behindTls());
+        }
+        pipeline.addFirst(new ConnectionMeter(this, connection, owner, areCallsCharged, tls));
     }
 
     /** What counts against the limit now. */

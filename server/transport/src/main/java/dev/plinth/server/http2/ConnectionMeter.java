@@ -3,6 +3,7 @@ package dev.plinth.server.http2;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
+import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.ChannelPromise;
@@ -38,17 +39,28 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     final boolean areCallsCharged;
     private final ConnectionMemory memory;
     private final List<LongSupplier> parts = new ArrayList<>(2);
+
+    /** What complete responses have waiting for the socket beyond {@link #OUTPUT_BYTES_MAX}. */
+    private long longResponseBytes;
+
     private long reportedBytes;
     private boolean isRecountPlanned;
     private boolean hasLeft;
     private volatile boolean isCut;
 
     ConnectionMeter(
-            ConnectionMemory memory, Channel channel, Object owner, boolean areCallsCharged) {
+            ConnectionMemory memory,
+            Channel channel,
+            Object owner,
+            boolean areCallsCharged,
+            @Nullable TlsBacklog tls) {
         this.memory = memory;
         this.channel = channel;
         this.owner = owner;
         this.areCallsCharged = areCallsCharged;
+        if (tls != null) {
+            parts.add(tls::heldBytes);
+        }
     }
 
     static @Nullable ConnectionMeter of(Channel connection) {
@@ -67,6 +79,20 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
             meter.parts.add(heldBytes);
             // What has waited for the handler does not pass here again.
             connection.eventLoop().execute(meter::count);
+        }
+    }
+
+    /**
+     * Counts all of a response that no call is charged for, until it is sent. Only on the event
+     * loop.
+     */
+    public static void includeUntil(ChannelFuture sent, int responseBytes) {
+        int more = responseBytes - OUTPUT_BYTES_MAX;
+        ConnectionMeter meter = more > 0 && !sent.isDone() ? of(sent.channel()) : null;
+        if (meter != null) {
+            meter.longResponseBytes += more;
+            var _ = sent.addListener(_ -> meter.longResponseBytes -= more);
+            meter.count();
         }
     }
 
@@ -120,11 +146,11 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         return output != null && !output.isEmpty();
     }
 
-    private void count() {
+    void count() {
         if (hasLeft || isCut) {
             return;
         }
-        long bytes = 0;
+        long bytes = longResponseBytes;
         ChannelOutboundBuffer output = output();
         if (output != null && !output.isEmpty()) {
             bytes += Math.min(output.totalPendingWriteBytes(), OUTPUT_BYTES_MAX);
@@ -151,13 +177,17 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         count();
     }
 
+    boolean isCut() {
+        return isCut;
+    }
+
     /** Any thread. */
     void cut() {
         isCut = true;
         var _ = ConnectionHandler.cut(channel);
     }
 
-    /** Netty calls this after the other handlers have learned that the connection has closed. */
+    /** If the connection has closed, the other handlers have learned that by now. */
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
         hasLeft = true;

@@ -111,6 +111,10 @@ abstract sealed class SendQueue permits ServerStream {
         return bytes < readyBytes;
     }
 
+    final long waitingBytes() {
+        return bytes;
+    }
+
     synchronized void addHeaders(HeaderBlock block, boolean isLast) {
         if (!isComplete) {
             append(new Headers(block));

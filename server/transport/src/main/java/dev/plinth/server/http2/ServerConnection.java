@@ -76,7 +76,8 @@ final class ServerConnection implements Http2FrameReader.Listener {
     /** The sum of {@link ServerStream#heldBytes} and {@link ServerStream#unchargedBytes}. */
     private long streamBytes;
 
-    private final boolean areCallsCharged;
+    /** Null if the connection's memory is not limited. */
+    private final @Nullable ConnectionMeter meter;
 
     /** Sends the server's settings. */
     ServerConnection(
@@ -96,8 +97,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         this.sender = new Sender(ctx.channel(), out, pings, this::responseEnded, this::park);
         this.floodGuard = new FloodGuard(clock);
         this.keepAlive = new KeepAlive(settings, ctx.executor(), clock, () -> ask(0), this::cut);
-        ConnectionMeter meter = ConnectionMeter.of(ctx.channel());
-        this.areCallsCharged = meter == null || meter.areCallsCharged;
+        this.meter = ConnectionMeter.of(ctx.channel());
         ConnectionMeter.include(ctx.channel(), () -> streamBytes + in.heldBytes());
         out.settings(streamsMax, streamWindowBytes, RequestHead.BYTES_MAX);
         out.windowUpdate(0, ReceiveWindow.CONNECTION_BYTES - Http2CodecUtil.DEFAULT_WINDOW_SIZE);
@@ -162,6 +162,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         int extraBytes = head.extraBytes();
         if (streams.size() >= streamsMax
                 || extraHeaderBytes + extraBytes > RequestHead.EXTRA_BYTES_MAX
+                || (meter != null && meter.isCut())
                 || state.compareTo(State.DRAINING) >= 0) {
             refuse(streamId, Http2Error.REFUSED_STREAM, 1);
             return;
@@ -185,8 +186,17 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     /** See {@link ServerStream#chargedExcept}. */
     void chargedExcept(ServerStream stream, int bytes) {
-        if (areCallsCharged && !stream.isClosed) {
+        if ((meter == null || meter.areCallsCharged) && !stream.isClosed) {
             setUncharged(stream, bytes);
+        }
+    }
+
+    /** See {@link ServerStream#countResponse}. */
+    void countResponse(ServerStream stream) {
+        if (meter != null && !stream.isClosed) {
+            setUncharged(stream, Math.toIntExact(stream.unchargedBytes + stream.waitingBytes()));
+            // Now, because the rest of this read may ask for a thousand more.
+            meter.count();
         }
     }
 

@@ -200,6 +200,14 @@ public final class ServerStream extends SendQueue {
         connection.chargedExcept(this, bytes);
     }
 
+    /**
+     * Says that the response is complete, and that no call is charged for what waits of it. That
+     * then counts for the {@link ConnectionMemory} until the stream closes. Only on the event loop.
+     */
+    public void countResponse() {
+        connection.countResponse(this);
+    }
+
     /** Counts the bytes of all requests on this stream's connection. Any thread may read it. */
     public LongSupplier connectionBytes() {
         return connection.receivedBytes;

@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.http;
 
+import dev.plinth.server.http2.ConnectionMeter;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFuture;
@@ -80,6 +81,7 @@ final class Http1Response implements HttpResponder {
             ResponseHead.complete(headers, contentType);
             headers.setInt("Content-Length", body.length);
             send(head(status), isHead ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(body));
+            ConnectionMeter.includeUntil(lastWrite, isHead ? 0 : body.length);
             complete();
         });
     }

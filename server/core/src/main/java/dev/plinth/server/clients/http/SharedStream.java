@@ -335,6 +335,7 @@ final class SharedStream implements HttpResponder, StreamListener {
         stream.write(Unpooled.wrappedBuffer(bytes));
         if (isLast) {
             stream.writeEnd();
+            stream.countResponse();
         }
         stream.flush();
     }

@@ -30,6 +30,8 @@ public record MemoryPlan(long heapBytes) {
     private static final int TENANT_CALL_PARTS = 5;
     private static final long SPARED_BYTES_MIN = 32L << 20;
     private static final long SHARED_BYTES_MIN = 16L << 20;
+    private static final long CONNECTION_BYTES_MIN = 16L << 20;
+    private static final int CONNECTION_HEAP_PARTS = 16;
     private static final long RESTORE_BYTES_MAX = 128L << 20;
 
     /** From this size of the heap on, the store's buffers have their full sizes. */
@@ -97,6 +99,14 @@ public record MemoryPlan(long heapBytes) {
     /** How many calls one connection may have open. */
     public long streamsMax() {
         return heapBytes / HEAP_BYTES_PER_STREAM;
+    }
+
+    /**
+     * For what all connections but the main store's hold besides their calls. It comes from the
+     * spared part of the heap, and from the network's buffers.
+     */
+    public long tenantConnectionBytes() {
+        return Math.max(CONNECTION_BYTES_MIN, heapBytes / CONNECTION_HEAP_PARTS);
     }
 
     /** For the open calls of all keyspaces. */

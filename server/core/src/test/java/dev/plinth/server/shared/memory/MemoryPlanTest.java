@@ -27,6 +27,7 @@ final class MemoryPlanTest {
                 .isLessThanOrEqualTo(plan.heapBytes());
         assertThat(plan.leaseBytes() + MemoryPlan.REQUEST_BYTES_MIN)
                 .isLessThanOrEqualTo(plan.sharedBytes());
+        assertThat(plan.tenantConnectionBytes()).isBetween(16L << 20, plan.sparedBytes() / 2);
         assertThat(plan.tenantCallBytes() + plan.tenantSettingBytes() + plan.tenantTokenBytes())
                 .isLessThan(plan.sharedBytes() / 2);
     }
