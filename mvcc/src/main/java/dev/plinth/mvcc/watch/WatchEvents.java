@@ -16,6 +16,7 @@ public final class WatchEvents {
     private final List<WatchEvent> events;
     private final List<byte[]> encoded;
     private final long encodedBytes;
+    private final long heapBytes;
     private final boolean isBulk;
 
     /** Two threads may both create this. They get the same result. */
@@ -28,17 +29,21 @@ public final class WatchEvents {
             this.events = List.of(only);
             this.encoded = List.of(only.encoded());
             this.encodedBytes = only.encoded().length;
+            this.heapBytes = only.heapBytes();
             return;
         }
         this.events = List.copyOf(events);
         byte[][] all = new byte[events.size()][];
         long bytes = 0;
+        long heap = 0;
         for (int i = 0; i < all.length; i++) {
             all[i] = events.get(i).encoded();
             bytes += all[i].length;
+            heap += events.get(i).heapBytes();
         }
         this.encoded = List.of(all);
         this.encodedBytes = bytes;
+        this.heapBytes = heap;
     }
 
     /**
@@ -114,6 +119,11 @@ public final class WatchEvents {
     /** The build renames this to {@code encodedWithPrevious}; see {@code OldMethods}. */
     List<byte[]> old$encodedWithPrevious(KeyValueStore store) {
         return encodedWithPrevious(store);
+    }
+
+    /** The sum of {@link WatchEvent#heapBytes}. */
+    public long heapBytes() {
+        return heapBytes;
     }
 
     /** Total size of {@link WatchEvent#encoded}. */

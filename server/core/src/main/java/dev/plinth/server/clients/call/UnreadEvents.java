@@ -87,10 +87,14 @@ public final class UnreadEvents {
         return isTenant && bytes > SHORT_BYTES_MAX;
     }
 
-    /** What to charge for queued events. Long ones pay now for what sending may add. */
+    /** What to charge for queued events. Long ones pay for their heap, or what sending may add. */
     public long chargeOf(WatchEvents events, boolean previousPairs) {
         long bytes = events.encodedBytes();
-        return previousPairs && isLimited(bytes) ? (1 + PREVIOUS_RATIO_MAX) * bytes : bytes;
+        if (!isLimited(bytes)) {
+            return bytes;
+        }
+        long sentBytes = previousPairs ? (1 + PREVIOUS_RATIO_MAX) * bytes : bytes;
+        return Math.max(events.heapBytes(), sentBytes);
     }
 
     /** Whether events with this charge may exceed the quarter. */

@@ -6,12 +6,15 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.mvcc.watch.SomeEvents;
+import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.call.UnreadEvents;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.memory.MemoryShare;
 import java.net.InetAddress;
@@ -135,6 +138,17 @@ final class StalledWatchesTest {
         first.forEach(FakeCall::cancel);
         around.serveWatches(pool);
         assertThat(stalled().size()).isEqualTo(first.size());
+    }
+
+    @Test
+    void keyspacePaysForTheHeapOfManyShortEvents() {
+        WatchEvents events = SomeEvents.deletions(10_000);
+        FakeCall call = watch(1000);
+
+        assertThat(new UnreadEvents(call, memory, true, () -> {}).chargeOf(events, true))
+                .isGreaterThanOrEqualTo(events.size() * events.get(0).heapBytes());
+        assertThat(new UnreadEvents(call, memory, false, () -> {}).chargeOf(events, true))
+                .isEqualTo(events.encodedBytes());
     }
 
     @Test
