@@ -71,6 +71,28 @@ final class StoreHistory implements History {
         }
     }
 
+    @Override
+    public long heapBytesOf(long revision, Predicate<byte[]> wanted, long bytesMax) {
+        Backend backend = store.published().backend();
+        int ticket = backend.epochs().pin();
+        try {
+            Published seen = store.published();
+            RevisionSegment[] segments = backend.revisions().segments();
+            Generation generation = backend.generation();
+            if (revision < store.compactRevision()
+                    || !KeyValueStore.isSame(seen.backend(), backend)) {
+                return 0;
+            }
+            Collector collector = new Collector(seen.revision(), wanted, 1, 1, 1, bytesMax);
+            collector.keepsEvents = false;
+            var _ = collector.read(revision, segments, generation);
+            collector.used.recheck();
+            return collector.revisionBytes;
+        } finally {
+            backend.epochs().unpin(ticket);
+        }
+    }
+
     private static final class Collector {
         private final List<WatchEvent> events = new ArrayList<>();
         private final KeyValueView pair = new KeyValueView();
@@ -81,6 +103,7 @@ final class StoreHistory implements History {
         private final long bytesMax;
         private final int scannedMax;
         private final long revisionBytesMax;
+        private boolean keepsEvents = true;
         private long bytes;
         private int scanned;
         private long lastMain = -1;
@@ -184,12 +207,15 @@ final class StoreHistory implements History {
             if (!wanted.test(key)) {
                 return;
             }
-            events.add(
+            WatchEvent event =
                     tombstone
                             ? WatchEvent.delete(key, main)
-                            : WatchEvent.put(key, pair.create(), main, memory, at, length));
+                            : WatchEvent.put(key, pair.create(), main, memory, at, length);
+            if (keepsEvents) {
+                events.add(event);
+            }
             bytes += length;
-            revisionBytes += events.getLast().heapBytes();
+            revisionBytes += event.heapBytes();
         }
     }
 }

@@ -45,4 +45,14 @@ public interface History {
             long revisionBytesMax) {
         return read(from, wanted, eventsMax, bytesMax, scannedMax);
     }
+
+    /**
+     * The sum of {@link WatchEvent#heapBytes} in one revision, or 0 if that is compacted. A store
+     * keeps none of the events, and stops counting above {@code bytesMax}.
+     */
+    default long heapBytesOf(long revision, Predicate<byte[]> wanted, long bytesMax) {
+        return read(revision, wanted, 1, 1, 1).events().stream()
+                .mapToLong(WatchEvent::heapBytes)
+                .sum();
+    }
 }

@@ -100,7 +100,7 @@ final class Laggards {
             if (found.size() == countMax) {
                 break;
             }
-            if (!watcher.waitsForRoom || !watcher.stream.isBlocked()) {
+            if (!watcher.waitsForHeap && (!watcher.waitsForRoom || !watcher.stream.isBlocked())) {
                 found.add(watcher);
             }
         }

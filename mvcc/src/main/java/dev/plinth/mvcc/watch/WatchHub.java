@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -82,6 +83,8 @@ public final class WatchHub {
     // See limitEvents.
     private volatile long commitBytesMax = Long.MAX_VALUE;
     private volatile LongSupplier revisionBytesMax = () -> Long.MAX_VALUE;
+    private volatile LongRevisions longRevisions =
+            new LongRevisions(new BuildTurn(), _ -> true, this::wakeUp);
 
     /** The heap for the events of the current commit. */
     private long commitBytes;
@@ -123,6 +126,19 @@ public final class WatchHub {
     public void limitEvents(long atOnceBytes, LongSupplier mostBytes) {
         commitBytesMax = atOnceBytes;
         revisionBytesMax = () -> Math.max(atOnceBytes, mostBytes.getAsLong());
+    }
+
+    /**
+     * Makes revisions with more than the {@code atOnceBytes} of {@link #limitEvents} wait for other
+     * stores. Call this before the first {@link #doWork}, and call that regularly while there are
+     * slow watchers.
+     *
+     * @param turn the same for all stores on the heap
+     * @param hasMemory whether the store may take so many bytes now. If it may not for 30 s, the
+     *     watcher is told that the revision is compacted
+     */
+    public void shareHeap(BuildTurn turn, LongPredicate hasMemory) {
+        longRevisions = new LongRevisions(turn, hasMemory, this::wakeUp);
     }
 
     /** Number of watchers. Takes no lock. */
@@ -386,26 +402,79 @@ public final class WatchHub {
      * Sends events to watchers that have fallen behind, a limited amount per call. Call this from
      * one background thread.
      *
-     * @param nowNanos not used; all background work has this parameter
+     * @param nowNanos for the waits of {@link #shareHeap}
      * @return number of watchers that made progress or began to wait for room. Only 0 means that
      *     there is nothing left to do now
      */
     public int doWork(long nowNanos) {
+        return serveShortRevisions() + serveLongRevision(nowNanos);
+    }
+
+    private int serveShortRevisions() {
         List<Watcher> round = new ArrayList<>();
         WatcherIndex wanted = new WatcherIndex();
         long from = choose(round, wanted);
         if (round.isEmpty()) {
             return 0;
         }
-        History.Slice slice = readIntact(from, wanted);
+        History.Slice slice = readIntact(from, wanted, commitBytesMax);
         while (slice == null) {
-            if (narrow(round, wanted, from)) {
-                wanted = indexOf(round);
-                slice = readIntact(from, wanted);
-            } else {
-                slice = lost(from);
+            if (!narrow(round, wanted, from)) {
+                return postpone(round, from);
             }
+            wanted = indexOf(round);
+            slice = readIntact(from, wanted, commitBytesMax);
         }
+        return serveRound(round, wanted, slice);
+    }
+
+    /** Lets the watchers of a long revision wait, unless it can never be sent. */
+    private int postpone(List<Watcher> round, long from) {
+        WatcherIndex wanted = indexOf(round);
+        long bytesMax = revisionBytesMax.getAsLong();
+        try {
+            long bytes = history.heapBytesOf(from, wanted::concerns, bytesMax);
+            if (bytes <= bytesMax) {
+                longRevisions.add(new LongRevisions.Wait(round, from, bytes));
+                return round.size();
+            }
+        } catch (DatabaseException.Corrupted _) {
+            // The database has told its listener.
+        }
+        return serveRound(round, wanted, lost(from));
+    }
+
+    private int serveLongRevision(long nowNanos) {
+        LongRevisions waiting = longRevisions;
+        if (waiting.isEmpty()) {
+            return 0;
+        }
+        lock.lock();
+        try {
+            waiting.forgetCancelled();
+        } finally {
+            lock.unlock();
+        }
+        LongRevisions.Due due = waiting.poll(nowNanos);
+        if (due == null) {
+            return 0;
+        }
+        LongRevisions.Wait wait = due.what();
+        if (!due.hasTurn()) {
+            return serveRound(wait.watchers, indexOf(wait.watchers), lost(wait.revision));
+        }
+        try {
+            WatcherIndex wanted = indexOf(wait.watchers);
+            History.Slice slice = readIntact(wait.revision, wanted, wait.heapBytes);
+            // Null if a snapshot spoilt the measurement. A later round repeats it.
+            return slice == null ? 1 : serveRound(wait.watchers, wanted, slice);
+        } finally {
+            // By now, the streams have dropped the events or are charged for them.
+            waiting.endTurn();
+        }
+    }
+
+    private int serveRound(List<Watcher> round, WatcherIndex wanted, History.Slice slice) {
         int watchersMax = 1 + REPEATS_MAX / Math.max(1, slice.events().size());
         lock.lock();
         try {
@@ -426,7 +495,7 @@ public final class WatchHub {
 
     /**
      * Leaves about half of the intervals in a round whose first revision has too many events, so
-     * that nobody is cancelled for the keys of another. Returns false if only one is left.
+     * that nobody waits or is cancelled for the keys of another. Returns false if only one is left.
      */
     private boolean narrow(List<Watcher> round, WatcherIndex wanted, long from) {
         lock.lock();
@@ -463,9 +532,9 @@ public final class WatchHub {
      * that revision counts as compacted: clients know how to recover from that, while Go's client
      * hides the reason of any other cancellation. Watchers at later positions stay.
      *
-     * @return null if {@code from} has too many events
+     * @return null if the events of {@code from} take more than {@code heapBytesMax}
      */
-    private History.@Nullable Slice readIntact(long from, WatcherIndex wanted) {
+    private History.@Nullable Slice readIntact(long from, WatcherIndex wanted, long heapBytesMax) {
         for (int scannedMax = SCANNED_PER_ROUND; scannedMax > 0; scannedMax /= 2) {
             try {
                 return history.readWithin(
@@ -474,7 +543,7 @@ public final class WatchHub {
                         EVENTS_PER_ROUND,
                         BYTES_PER_ROUND,
                         scannedMax,
-                        revisionBytesMax.getAsLong());
+                        heapBytesMax);
             } catch (DatabaseException.Corrupted _) {
                 // The database has told its listener.
             }

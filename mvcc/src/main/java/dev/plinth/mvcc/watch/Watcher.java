@@ -40,6 +40,9 @@ final class Watcher {
      */
     boolean waitsForRoom;
 
+    /** It is among the {@link LongRevisions}. Only for the syncer's thread. */
+    boolean waitsForHeap;
+
     Watcher(WatchStream stream, long id, WatchRequest request) {
         this.stream = stream;
         this.id = id;

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.IntConsumer;
 
 /** A sink that accepts a limited number of calls and records them. */
 public final class RecordingSink implements WatchSink {
@@ -14,6 +15,7 @@ public final class RecordingSink implements WatchSink {
     private int room;
     private int flushes;
     private int bulkCalls;
+    private IntConsumer onEvents = _ -> {};
 
     public RecordingSink(int room) {
         this.room = room;
@@ -21,6 +23,11 @@ public final class RecordingSink implements WatchSink {
 
     public void makeRoom(int calls) {
         room += calls;
+    }
+
+    /** Sets what is told the number of events in each offer. */
+    public void onEvents(IntConsumer listener) {
+        onEvents = listener;
     }
 
     /** All accepted calls as text, in order. */
@@ -62,6 +69,7 @@ public final class RecordingSink implements WatchSink {
 
     @Override
     public boolean events(long watchId, WatchEvents batch, long revision) {
+        onEvents.accept(batch.size());
         bulkCalls += batch.isBulk() ? 1 : 0;
         StringBuilder call = new StringBuilder("events " + watchId + " at " + revision + ":");
         for (int i = 0; i < batch.size(); i++) {

@@ -322,7 +322,16 @@ public final class EngineOpener {
         store.watchHub()
                 .limitEvents(
                         2L * options.spillBytes(),
-                        () -> budget.totalBytes() == 0 ? Long.MAX_VALUE : budget.limitBytes());
+                        () -> budget.totalBytes() == 0 ? Long.MAX_VALUE : budget.mostBytes());
+        store.watchHub().shareHeap(options.buildTurn(), bytes -> hasMemory(budget, bytes));
+    }
+
+    private static boolean hasMemory(Allowance budget, long bytes) {
+        if (budget.totalBytes() == 0 || bytes <= budget.limitBytes()) {
+            return true;
+        }
+        budget.fellShort();
+        return false;
     }
 
     static LessorOptions lessorOptions(

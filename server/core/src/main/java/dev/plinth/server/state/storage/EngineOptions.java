@@ -2,6 +2,7 @@ package dev.plinth.server.state.storage;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
+import dev.plinth.mvcc.watch.BuildTurn;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.shared.memory.MemoryPlan;
 import dev.plinth.walio.WalOptions;
@@ -16,6 +17,7 @@ import java.util.function.LongSupplier;
  * @param memoryBytes the memory of the machine or the container
  * @param exactSnapshotCountMax up to this {@code --snapshot-count}, a snapshot forces a checkpoint
  * @param spillBytes see {@link Backend#spillTo}; 0 keeps all changes and their events on the heap
+ * @param buildTurn shared by all stores that spill and are opened with these options
  */
 public record EngineOptions(
         WalOptions wal,
@@ -23,7 +25,8 @@ public record EngineOptions(
         BackendOptions backend,
         LongSupplier memoryBytes,
         long exactSnapshotCountMax,
-        int spillBytes) {
+        int spillBytes,
+        BuildTurn buildTurn) {
     /** Such counts ask for snapshots at any price. Under larger ones, writes must not wait. */
     private static final long EXACT_SNAPSHOT_COUNT_MAX = 20;
 
@@ -43,7 +46,7 @@ public record EngineOptions(
             BackendOptions backend,
             LongSupplier memoryBytes,
             long exactSnapshotCountMax) {
-        this(wal, database, backend, memoryBytes, exactSnapshotCountMax, 0);
+        this(wal, database, backend, memoryBytes, exactSnapshotCountMax, 0, new BuildTurn());
     }
 
     /** Settings for a database that fits into the memory, and whose snapshots can wait. */
@@ -68,11 +71,13 @@ public record EngineOptions(
                         plan.bufferBytes(backend.checkpointBytes())),
                 totalBytes,
                 exactSnapshotCountMax,
-                spillBytes);
+                spillBytes,
+                buildTurn);
     }
 
     /** The same with another {@link #spillBytes}. */
     public EngineOptions withSpillBytes(int bytes) {
-        return new EngineOptions(wal, database, backend, memoryBytes, exactSnapshotCountMax, bytes);
+        return new EngineOptions(
+                wal, database, backend, memoryBytes, exactSnapshotCountMax, bytes, buildTurn);
     }
 }

@@ -58,7 +58,8 @@ final class SmallEngines implements ReplicaEngines {
                 () -> Long.MAX_VALUE,
                 limits.exactSnapshotCountMax(),
                 // With a single byte, each transaction with two changes spills.
-                process.world.options.seed() % 3 == 1 ? 1 : usual.spillBytes());
+                process.world.options.seed() % 3 == 1 ? 1 : usual.spillBytes(),
+                usual.buildTurn());
     }
 
     @Override
