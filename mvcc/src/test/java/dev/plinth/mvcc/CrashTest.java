@@ -24,6 +24,7 @@ import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Loses power at each disk write of a history with flushes, checkpoints, compactions and many
@@ -42,6 +43,9 @@ class CrashTest {
     private static final byte[] EVERYTHING = {0};
     private static final byte[] NO_END = {};
 
+    /** In the history of this seed, each transaction with several changes spills. */
+    private static final long SPILLING_SEED = -1;
+
     /** The visible part of a state. */
     private record Seen(long revision, long content) {}
 
@@ -50,12 +54,14 @@ class CrashTest {
 
     /** A store on a disk that may fail at any moment. */
     private static final class Member {
+        private final Disk disk;
         private final Backend backend;
         private final KeyValueStore store;
         private long announced;
         private long nowNanos;
 
         Member(Disk disk) {
+            this.disk = disk;
             Database database = Database.openWithChecksums(disk, FILE, databaseOptions());
             backend = Backend.open(database, TestMember.checkpointsAfter(8 << 10));
             backend.onCheckpoint(index -> announced = index);
@@ -65,6 +71,9 @@ class CrashTest {
 
         /** Applies the missing entries, with background work in between. */
         void play(long seed, List<Seen> after) {
+            if (seed == SPILLING_SEED) {
+                backend.spillTo(disk, DIRECTORY.resolve("scratch"), 1);
+            }
             for (long index = backend.consistentIndex() + 1; index <= ENTRIES; index++) {
                 Random random = new Random(seed * 1000 + index);
                 backend.beginEntry(index, 1);
@@ -195,6 +204,7 @@ class CrashTest {
 
     @ParameterizedTest
     @MethodSource("dev.plinth.walio.peers.Sizes#seeds")
+    @ValueSource(longs = SPILLING_SEED)
     void stateMatchesTheConsistentIndexAfterPowerLossAtEveryCall(long seed) {
         SimulatedDisk whole = newDisk();
         List<Seen> after = new ArrayList<>();
@@ -205,7 +215,7 @@ class CrashTest {
         undisturbed.close();
         long calls = whole.faults().changingCalls();
         long step = Math.max(1, calls / CRASHES_PER_SEED);
-        for (long call = seed % step; call < calls; call += step) {
+        for (long call = Math.floorMod(seed, step); call < calls; call += step) {
             crashAt(call, seed, reference);
         }
     }
