@@ -159,7 +159,7 @@ final class Checkpoints {
             steps.run();
         } catch (RuntimeException | Error e) {
             // Before the lock is free, because the current state may be a part of the change.
-            database.fail(e);
+            database.failSteps(e);
             throw e;
         } finally {
             checkpointing.unlock();
@@ -172,6 +172,9 @@ final class Checkpoints {
             return false;
         }
         try {
+            if (database.isStoppedByDamage()) {
+                return false; // no checkpoint will follow
+            }
             database.requireSound();
             return pageFile.writeBehind();
         } catch (IOException e) {

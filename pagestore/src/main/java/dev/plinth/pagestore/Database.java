@@ -62,6 +62,9 @@ public final class Database implements AutoCloseable {
     private volatile boolean hasOldCaller;
     private volatile @Nullable Throwable failure;
 
+    /** The {@link #failure}, if that is a damaged page that has ended {@link #commitInSteps}. */
+    private volatile DatabaseException.@Nullable Corrupted damage;
+
     Database(PageFile pageFile, Meta meta, Options options, boolean savesChecksums) {
         this.savesChecksums = savesChecksums;
         this.options = options;
@@ -230,7 +233,8 @@ public final class Database implements AutoCloseable {
     /**
      * Runs several write transactions that become durable together or not at all, for a change that
      * is too large for the memory. Checkpoints wait meanwhile, but new readers see each commit. If
-     * the steps throw, the database accepts no more writes, and keeps its last durable state.
+     * the steps throw, the database accepts no more writes, and keeps its last durable state. If
+     * they throw {@link DatabaseException.Corrupted}, so do all later writes and checkpoints.
      *
      * @param steps must not make a checkpoint, and no thread may close the database while they run
      * @throws IllegalStateException unless durability is {@link Durability#AT_CHECKPOINT}
@@ -320,9 +324,25 @@ public final class Database implements AutoCloseable {
         }
     }
 
+    /** Damage is not a failed write: the caller may go on reading, and get a repair meanwhile. */
+    void failSteps(Throwable cause) {
+        if (failure == null && cause instanceof DatabaseException.Corrupted corrupted) {
+            damage = corrupted;
+        }
+        fail(cause);
+    }
+
+    boolean isStoppedByDamage() {
+        return damage != null;
+    }
+
     void requireSound() {
         Throwable cause = failure;
         if (cause != null) {
+            DatabaseException.Corrupted found = damage;
+            if (found != null) {
+                throw found;
+            }
             throw new DatabaseException.Failed(
                     pageFile.path(), "no writes after an earlier failure", cause);
         }

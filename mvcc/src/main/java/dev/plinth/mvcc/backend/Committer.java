@@ -1,5 +1,6 @@
 package dev.plinth.mvcc.backend;
 
+import dev.plinth.pagestore.error.DatabaseException;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -185,7 +186,13 @@ public final class Committer {
                         ? nowNanos
                         : lastTick(
                                 lastCheckpointNanos, options.checkpointIntervalNanos(), nowNanos);
-        backend.flusher().checkpoint();
+        try {
+            backend.flusher().checkpoint();
+        } catch (DatabaseException.Corrupted e) {
+            // Damage has ended a flush between its steps, so the file must stay as it is.
+            backend.stopWriting(e);
+            return 0;
+        }
         return 1;
     }
 }

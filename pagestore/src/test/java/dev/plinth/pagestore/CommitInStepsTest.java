@@ -1,0 +1,89 @@
+package dev.plinth.pagestore;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.options.Durability;
+import dev.plinth.pagestore.options.Options;
+import dev.plinth.walio.io.sim.SimulatedDisk;
+import java.nio.file.Path;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Test;
+
+class CommitInStepsTest {
+    private static final Path FILE = Path.of("/data/db");
+    private static final Options OPTIONS =
+            Options.etcd().withDurability(Durability.AT_CHECKPOINT).withInitialMapBytes(1 << 20);
+    private static final byte[] FIRST = {1};
+    private static final byte[] SECOND = {2};
+
+    private final SimulatedDisk disk = new SimulatedDisk();
+
+    @Test
+    void aCheckpointBetweenTwoStepsWaitsForTheLast() throws Exception {
+        try (Database database = open()) {
+            FutureTask<Checkpoint> checkpoint = new FutureTask<>(database::checkpoint);
+            Thread thread = new Thread(checkpoint);
+            database.commitInSteps(() -> {
+                database.update(write -> write.createBucket(FIRST));
+                startUntilItWaits(thread);
+                database.update(write -> write.createBucket(SECOND));
+            });
+            thread.join();
+
+            assertThat(checkpoint.state()).isEqualTo(Future.State.SUCCESS);
+            try (ReadTransaction durable = database.beginDurableRead()) {
+                assertThat(durable.bucket(SECOND)).isNotNull();
+            }
+        }
+    }
+
+    @Test
+    void aCheckpointThatWaitsForFailingStepsSavesNothing() throws Exception {
+        assertThat(checkpointDuringStepsThatThrow(new DatabaseException.Full()))
+                .isInstanceOf(DatabaseException.Failed.class);
+    }
+
+    @Test
+    void damageThatEndsTheStepsRemainsTheReason() throws Exception {
+        RuntimeException damage = new DatabaseException.Corrupted(FILE, 7, "wrong checksum");
+        assertThat(checkpointDuringStepsThatThrow(damage)).isSameAs(damage);
+    }
+
+    /** Returns what the checkpoint has thrown. */
+    private Throwable checkpointDuringStepsThatThrow(RuntimeException error) throws Exception {
+        FutureTask<Checkpoint> checkpoint;
+        try (Database database = open()) {
+            checkpoint = new FutureTask<>(database::checkpoint);
+            Thread thread = new Thread(checkpoint);
+            Runnable steps = () -> {
+                database.update(write -> write.createBucket(FIRST));
+                startUntilItWaits(thread);
+                throw error;
+            };
+            assertThatThrownBy(() -> database.commitInSteps(steps)).isSameAs(error);
+            thread.join();
+        }
+        try (Database database = open();
+                ReadTransaction read = database.beginRead()) {
+            assertThat(read.bucket(FIRST)).isNull();
+        }
+        return checkpoint.exceptionNow();
+    }
+
+    private static void startUntilItWaits(Thread thread) {
+        thread.start();
+        while (thread.isAlive() && thread.getState() != Thread.State.WAITING) {
+            Thread.onSpinWait();
+        }
+    }
+
+    private Database open() {
+        if (!disk.exists(FILE)) {
+            disk.makeDurableDirectory(Path.of("/data"));
+        }
+        return Database.openWithChecksums(disk, FILE, OPTIONS);
+    }
+}
