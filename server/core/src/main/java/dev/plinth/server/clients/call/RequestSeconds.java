@@ -60,12 +60,15 @@ final class RequestSeconds {
         return new Series(seconds.with(type, "true"), seconds.with(type, "false"), isRead);
     }
 
+    /** Details may follow etcd's text. */
+    private static boolean isNotCounted(Status status) {
+        return NOT_COUNTED.stream().anyMatch(String.valueOf(status.getDescription())::startsWith);
+    }
+
     void ended(MethodDescriptor<?, ?> method, @Nullable Object request, Status status, long nanos) {
         boolean isReadTxn = request instanceof TxnRequest txn && RequestValidator.isReadOnly(txn);
         Series series = isReadTxn ? readTxn : of(method);
-        if (series == null
-                || (!status.isOk()
-                        && NOT_COUNTED.contains(String.valueOf(status.getDescription())))) {
+        if (series == null || (!status.isOk() && isNotCounted(status))) {
             return;
         }
         boolean isSuccess = status.isOk() || (!series.isRead() && isFromTheLog(status));
