@@ -45,7 +45,8 @@ class LargeEntryTest {
                 128);
     }
 
-    private void check(int keys, int keyBytes, int valueBytes, Consumer<WriteView> entry, int left) {
+    private void check(
+            int keys, int keyBytes, int valueBytes, Consumer<WriteView> entry, int left) {
         HashResult hash;
         try (TestMember member = new TestMember(dir.resolve("db"))) {
             member.backend().spillTo(new LinuxDisk(), dir.resolve("scratch"), SPILL_BYTES);
@@ -80,11 +81,13 @@ class LargeEntryTest {
         int step = keys > 1000 ? 1000 : 1;
         for (int i = 0; i < keys; i += step) {
             int first = i;
-            SpillTest.write(member, txn -> {
-                for (int k = first; k < first + step; k++) {
-                    txn.put(key(k, keyBytes), new byte[valueBytes], 0);
-                }
-            });
+            SpillTest.write(
+                    member,
+                    txn -> {
+                        for (int k = first; k < first + step; k++) {
+                            txn.put(key(k, keyBytes), new byte[valueBytes], 0);
+                        }
+                    });
         }
         member.backend().flush();
     }

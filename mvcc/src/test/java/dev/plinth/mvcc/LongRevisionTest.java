@@ -49,11 +49,13 @@ class LongRevisionTest {
         }
 
         void put(int keys) {
-            SpillTest.write(member, txn -> {
-                for (int i = 0; i < keys; i++) {
-                    txn.put(key(i), new byte[1], 0);
-                }
-            });
+            SpillTest.write(
+                    member,
+                    txn -> {
+                        for (int i = 0; i < keys; i++) {
+                            txn.put(key(i), new byte[1], 0);
+                        }
+                    });
         }
 
         void serve(long nowNanos) {

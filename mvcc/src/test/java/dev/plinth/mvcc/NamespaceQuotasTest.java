@@ -185,24 +185,26 @@ class NamespaceQuotasTest {
         put("/plinth/quota//a/", "keys=0");
         List<WeakReference<byte[]>> visited = new ArrayList<>();
         PlannedChanges plan =
-                quotas().plan(new LiveKeys() {
-                    @Override
-                    public long sizeOf(byte[] key) {
-                        return 4;
-                    }
+                quotas().plan(
+                                new LiveKeys() {
+                                    @Override
+                                    public long sizeOf(byte[] key) {
+                                        return 4;
+                                    }
 
-                    @Override
-                    public void visit(byte[] key, byte @Nullable [] end, Visitor visitor) {
-                        byte[] found = bytes("/a/1");
-                        visited.add(new WeakReference<>(found));
-                        visitor.visit(found, 4);
-                    }
+                                    @Override
+                                    public void visit(
+                                            byte[] key, byte @Nullable [] end, Visitor visitor) {
+                                        byte[] found = bytes("/a/1");
+                                        visited.add(new WeakReference<>(found));
+                                        visitor.visit(found, 4);
+                                    }
 
-                    @Override
-                    public byte @Nullable [] valueOf(byte[] key) {
-                        return null;
-                    }
-                });
+                                    @Override
+                                    public byte @Nullable [] valueOf(byte[] key) {
+                                        return null;
+                                    }
+                                });
 
         plan.delete(bytes("/a/"), bytes("/a0"));
 

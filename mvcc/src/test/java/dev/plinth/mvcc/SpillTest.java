@@ -253,11 +253,13 @@ class SpillTest {
     }
 
     private static void putAll(TestMember member) {
-        write(member, txn -> {
-            for (int i = 0; i < 50; i++) {
-                txn.put(key(i), key(i), 0);
-            }
-        });
+        write(
+                member,
+                txn -> {
+                    for (int i = 0; i < 50; i++) {
+                        txn.put(key(i), key(i), 0);
+                    }
+                });
     }
 
     private static void deleteAll(TestMember member) {
@@ -265,13 +267,14 @@ class SpillTest {
     }
 
     static void write(TestMember member, Consumer<WriteView> changes) {
-        var _ = member.apply(store -> {
-            try (WriteView txn = store.write()) {
-                changes.accept(txn);
-                txn.end();
-                return true;
-            }
-        });
+        var _ =
+                member.apply(store -> {
+                    try (WriteView txn = store.write()) {
+                        changes.accept(txn);
+                        txn.end();
+                        return true;
+                    }
+                });
     }
 
     static void serveWatchers(TestMember member) {

@@ -190,16 +190,17 @@ class SteppedFlushTest {
     }
 
     private static void applyLargeEntry(TestMember member) {
-        var _ = member.apply(store -> {
-            try (WriteView txn = store.write()) {
-                for (int i = 0; i < 30; i++) {
-                    txn.put(bytes("new" + i), new byte[700], 0);
-                }
-                txn.deleteRange(bytes("old"), bytes("ole"));
-                txn.end();
-            }
-            return putUser(member, "second user");
-        });
+        var _ =
+                member.apply(store -> {
+                    try (WriteView txn = store.write()) {
+                        for (int i = 0; i < 30; i++) {
+                            txn.put(bytes("new" + i), new byte[700], 0);
+                        }
+                        txn.deleteRange(bytes("old"), bytes("ole"));
+                        txn.end();
+                    }
+                    return putUser(member, "second user");
+                });
     }
 
     /** Long enough to give its bucket a page. */

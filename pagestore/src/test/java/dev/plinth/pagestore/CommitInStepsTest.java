@@ -58,11 +58,12 @@ class CommitInStepsTest {
         try (Database database = open()) {
             checkpoint = new FutureTask<>(database::checkpoint);
             Thread thread = new Thread(checkpoint);
-            Runnable steps = () -> {
-                database.update(write -> write.createBucket(FIRST));
-                startUntilItWaits(thread);
-                throw error;
-            };
+            Runnable steps =
+                    () -> {
+                        database.update(write -> write.createBucket(FIRST));
+                        startUntilItWaits(thread);
+                        throw error;
+                    };
             assertThatThrownBy(() -> database.commitInSteps(steps)).isSameAs(error);
             thread.join();
         }

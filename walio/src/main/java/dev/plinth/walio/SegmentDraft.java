@@ -119,7 +119,9 @@ final class SegmentDraft {
         return file.writer().writeZeroes(zeroedTo, length);
     }
 
-    /** Turns the last piece of the old records, if any, into reserved space, which reads as zeros. */
+    /**
+     * Turns the last piece of the old records, if any, into reserved space, which reads as zeros.
+     */
     void dropPiece() throws IOException {
         long length = Math.min(DROPPED_PIECE_BYTES, recordBytes());
         if (length == 0) {

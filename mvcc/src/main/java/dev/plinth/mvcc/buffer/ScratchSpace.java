@@ -60,13 +60,14 @@ final class ScratchSpace {
             return false;
         }
         long minimum = epochs.minimumPinned();
-        files.entrySet().removeIf(file -> {
-            boolean isUnread = file.getValue() <= minimum;
-            if (isUnread) {
-                file.getKey().close();
-            }
-            return isUnread;
-        });
+        files.entrySet()
+                .removeIf(file -> {
+                    boolean isUnread = file.getValue() <= minimum;
+                    if (isUnread) {
+                        file.getKey().close();
+                    }
+                    return isUnread;
+                });
         return files.values().stream().anyMatch(epoch -> epoch != IN_USE);
     }
 

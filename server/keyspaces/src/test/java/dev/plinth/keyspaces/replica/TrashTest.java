@@ -210,7 +210,11 @@ class TrashTest {
             CountDownLatch shrunk = new CountDownLatch(1);
             int cuts = files.size() * (STEPS - 1);
             real.faults()
-                    .stall(CallKind.TRUNCATE, path -> path.endsWith("large"), cuts, shrunk::countDown);
+                    .stall(
+                            CallKind.TRUNCATE,
+                            path -> path.endsWith("large"),
+                            cuts,
+                            shrunk::countDown);
             host.replicas.delete(shop.clusterId());
             shrunk.await();
         }

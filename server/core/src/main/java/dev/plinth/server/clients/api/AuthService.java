@@ -195,21 +195,24 @@ final class AuthService {
     /** Runs a step on the password threads. Rejects the call if too many steps are waiting. */
     private void slowly(UnaryCall call, SlowStep step) {
         try {
-            call.runOn(slow, () -> {
-                if (call.isAbandoned()) {
-                    // Otherwise, a retry would wait for the passwords of all earlier attempts.
-                    call.fail(Status.CANCELLED);
-                    return;
-                }
-                try {
-                    step.run();
-                } catch (RefusedException refused) {
-                    call.refuse(refused);
-                } catch (RuntimeException | Error fault) {
-                    // On these threads, no one else would end the call.
-                    call.failWith(fault);
-                }
-            });
+            call.runOn(
+                    slow,
+                    () -> {
+                        if (call.isAbandoned()) {
+                            // Otherwise, a retry would wait for the passwords of all earlier
+                            // attempts.
+                            call.fail(Status.CANCELLED);
+                            return;
+                        }
+                        try {
+                            step.run();
+                        } catch (RefusedException refused) {
+                            call.refuse(refused);
+                        } catch (RuntimeException | Error fault) {
+                            // On these threads, no one else would end the call.
+                            call.failWith(fault);
+                        }
+                    });
         } catch (RejectedExecutionException _) {
             call.refuse(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
         }

@@ -142,9 +142,15 @@ final class ResponseSizes {
                         case REQUEST_TXN ->
                                 Math.max(
                                         responseBytes(
-                                                op.getRequestTxn().getSuccessList(), puts, view, checkpoint),
+                                                op.getRequestTxn().getSuccessList(),
+                                                puts,
+                                                view,
+                                                checkpoint),
                                         responseBytes(
-                                                op.getRequestTxn().getFailureList(), puts, view, checkpoint));
+                                                op.getRequestTxn().getFailureList(),
+                                                puts,
+                                                view,
+                                                checkpoint));
                         case REQUEST_NOT_SET -> 0;
                     };
             if (bytes > budgetBytes) {

@@ -122,13 +122,15 @@ public abstract class SingleRequest extends Receiver implements Pace {
             isQueued = true;
         }
         try {
-            runOn(threads, () -> {
-                if (leaveQueue()) {
-                    start();
-                } else {
-                    countAbandoned(-1);
-                }
-            });
+            runOn(
+                    threads,
+                    () -> {
+                        if (leaveQueue()) {
+                            start();
+                        } else {
+                            countAbandoned(-1);
+                        }
+                    });
         } catch (RejectedExecutionException _) {
             var _ = leaveQueue();
             fail(Status.UNAVAILABLE.withDescription("the server is stopping"));

@@ -209,8 +209,7 @@ final class CancelledCallsTest {
     @Test
     void poolThatRefusesATaskKeepsNoCharge() {
         becomeKeyspace();
-        send(KVGrpc.getRangeMethod(), LONG_READ.toBuilder().setRangeEnd(NO_END).build())
-                .cancel();
+        send(KVGrpc.getRangeMethod(), LONG_READ.toBuilder().setRangeEnd(NO_END).build()).cancel();
         isPoolStopped = true;
         endBarriers(/* hasLeader= */ true);
         assertNothingIsCharged();

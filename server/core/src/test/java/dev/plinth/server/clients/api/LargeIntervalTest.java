@@ -60,7 +60,8 @@ final class LargeIntervalTest {
     private long inTxn(RangeRequest.Builder range) {
         RequestOp.Builder op = RequestOp.newBuilder().setRequestRange(range);
         return new ResponseSizes(_ -> false, Long.MAX_VALUE)
-                .responseBytes(TxnRequest.newBuilder().addSuccess(op).build(), view, Checkpoint.NONE);
+                .responseBytes(
+                        TxnRequest.newBuilder().addSuccess(op).build(), view, Checkpoint.NONE);
     }
 
     @Test

@@ -113,7 +113,9 @@ final class LongKeyRangesTest {
         assertThat(call(last).end().getDescription()).contains("a call gets at most");
 
         var txn = TxnRequest.newBuilder().addSuccess(RequestOp.newBuilder().setRequestRange(last));
-        assertThat(new ResponseSizes(_ -> false, Long.MAX_VALUE).responseBytes(txn.build(), view, Checkpoint.NONE))
+        assertThat(
+                        new ResponseSizes(_ -> false, Long.MAX_VALUE)
+                                .responseBytes(txn.build(), view, Checkpoint.NONE))
                 .isGreaterThan(LONG_KEYS * LONG_BYTES);
     }
 
@@ -145,6 +147,7 @@ final class LongKeyRangesTest {
     void compareSeesTheLastKey(long revision, boolean holds) throws RefusedException {
         TxnRequest txn = ServiceSurroundings.allOlderThan(FROM, END, revision);
 
-        assertThat(around.newTxnExecutor().response(txn, view, Checkpoint.NONE).getSucceeded()).isEqualTo(holds);
+        assertThat(around.newTxnExecutor().response(txn, view, Checkpoint.NONE).getSucceeded())
+                .isEqualTo(holds);
     }
 }

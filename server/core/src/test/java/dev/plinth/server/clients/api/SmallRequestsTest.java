@@ -119,7 +119,8 @@ final class SmallRequestsTest {
     private long afterPut(RangeRequest.Builder range) {
         TxnRequest txn = repeated(1, range).addSuccess(0, put("k0", VALUE_BYTES)).build();
         try (ReadView view = around.store.read()) {
-            return new ResponseSizes(_ -> false, Long.MAX_VALUE).responseBytes(txn, view, Checkpoint.NONE);
+            return new ResponseSizes(_ -> false, Long.MAX_VALUE)
+                    .responseBytes(txn, view, Checkpoint.NONE);
         }
     }
 
