@@ -29,14 +29,15 @@ final class StoreHistory implements History {
     @Override
     public Slice read(
             long from, Predicate<byte[]> wanted, int eventsMax, long bytesMax, int scannedMax) {
+        Filter filter = (key, _) -> wanted.test(key);
         return Objects.requireNonNull(
-                readWithin(from, wanted, eventsMax, bytesMax, scannedMax, Long.MAX_VALUE));
+                readWithin(from, filter, eventsMax, bytesMax, scannedMax, Long.MAX_VALUE));
     }
 
     @Override
     public @Nullable Slice readWithin(
             long from,
-            Predicate<byte[]> wanted,
+            Filter wanted,
             int eventsMax,
             long bytesMax,
             int scannedMax,
@@ -72,7 +73,7 @@ final class StoreHistory implements History {
     }
 
     @Override
-    public long heapBytesOf(long revision, Predicate<byte[]> wanted, long bytesMax) {
+    public long heapBytesOf(long revision, Filter wanted, long bytesMax) {
         Backend backend = store.published().backend();
         int ticket = backend.epochs().pin();
         try {
@@ -98,7 +99,7 @@ final class StoreHistory implements History {
         private final KeyValueView pair = new KeyValueView();
         private final UsedPages used = new UsedPages();
         private final long current;
-        private final Predicate<byte[]> wanted;
+        private final Filter wanted;
         private final int eventsMax;
         private final long bytesMax;
         private final int scannedMax;
@@ -113,7 +114,7 @@ final class StoreHistory implements History {
 
         Collector(
                 long current,
-                Predicate<byte[]> wanted,
+                Filter wanted,
                 int eventsMax,
                 long bytesMax,
                 int scannedMax,
@@ -204,7 +205,7 @@ final class StoreHistory implements History {
             scanned++;
             pair.wrap(memory, at, length);
             byte[] key = pair.key();
-            if (!wanted.test(key)) {
+            if (!wanted.wants(key, tombstone)) {
                 return;
             }
             WatchEvent event =

@@ -169,6 +169,26 @@ class LongRevisionTest {
         assertThat(tenant.sink.log()).contains("compacted 1 at 3");
     }
 
+    @Test
+    void eventsThatAWatcherFiltersOutDoNotCountForIt() {
+        Tenant tenant = new Tenant(100);
+        tenant.mostBytes = 2000;
+        SpillTest.write(
+                tenant.member,
+                txn -> {
+                    var _ = txn.deleteRange(key(1), new byte[0]);
+                    txn.put(key(0), new byte[1], 0);
+                });
+        var _ = tenant.stream.watch(new WatchRequest(3, key(0), new byte[0], 3, false, true));
+        var _ = tenant.stream.watch(new WatchRequest(4, key(0), new byte[0], 3, false, false));
+        var _ = tenant.stream.watch(new WatchRequest(5, key(0), key(KEYS), 2, true, false));
+
+        tenant.serve(0);
+
+        assertThat(tenant.sink.revisions(3)).containsExactly(3L);
+        assertThat(tenant.sink.log()).contains("compacted 4 at 4", "compacted 5 at 4");
+    }
+
     private static byte[] key(int number) {
         return Integer.toString(100 + number).getBytes(US_ASCII);
     }

@@ -198,7 +198,7 @@ class SpillTest {
 
             assertThat(sink.log())
                     .filteredOn(line -> line.startsWith("compacted"))
-                    .containsExactlyInAnyOrder("compacted 1 at 4", "compacted 4 at 3");
+                    .containsExactlyInAnyOrder("compacted 1 at 4", "compacted 4 at 4");
             assertThat(sink.events(2)).hasSize(10);
             assertThat(sink.events(3)).hasSize(10);
             assertThat(sink.revisions(5)).containsExactly(2L, 3L);

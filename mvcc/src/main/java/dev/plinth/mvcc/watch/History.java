@@ -10,6 +10,12 @@ import org.jspecify.annotations.Nullable;
  */
 public interface History {
 
+    /** Selects changes. */
+    @FunctionalInterface
+    interface Filter {
+        boolean wants(byte[] key, boolean isDelete);
+    }
+
     /**
      * A part of the history.
      *
@@ -38,21 +44,26 @@ public interface History {
      */
     default @Nullable Slice readWithin(
             long from,
-            Predicate<byte[]> wanted,
+            Filter wanted,
             int eventsMax,
             long bytesMax,
             int scannedMax,
             long revisionBytesMax) {
-        return read(from, wanted, eventsMax, bytesMax, scannedMax);
+        return read(from, keysOf(wanted), eventsMax, bytesMax, scannedMax);
     }
 
     /**
      * The sum of {@link WatchEvent#heapBytes} in one revision, or 0 if that is compacted. A store
      * keeps none of the events, and stops counting above {@code bytesMax}.
      */
-    default long heapBytesOf(long revision, Predicate<byte[]> wanted, long bytesMax) {
-        return read(revision, wanted, 1, 1, 1).events().stream()
+    default long heapBytesOf(long revision, Filter wanted, long bytesMax) {
+        return read(revision, keysOf(wanted), 1, 1, 1).events().stream()
+                .filter(event -> wanted.wants(event.key(), event.isDelete()))
                 .mapToLong(WatchEvent::heapBytes)
                 .sum();
+    }
+
+    private static Predicate<byte[]> keysOf(Filter filter) {
+        return key -> filter.wants(key, false) || filter.wants(key, true);
     }
 }

@@ -433,7 +433,7 @@ public final class WatchHub {
         WatcherIndex wanted = indexOf(round);
         long bytesMax = revisionBytesMax.getAsLong();
         try {
-            long bytes = history.heapBytesOf(from, wanted::concerns, bytesMax);
+            long bytes = history.heapBytesOf(from, wanted::wants, bytesMax);
             if (bytes <= bytesMax) {
                 longRevisions.add(new LongRevisions.Wait(round, from, bytes));
                 return round.size();
@@ -495,7 +495,8 @@ public final class WatchHub {
 
     /**
      * Leaves about half of the intervals in a round whose first revision has too many events, so
-     * that nobody waits or is cancelled for the keys of another. Returns false if only one is left.
+     * that nobody waits or is cancelled for the events of another. Of a single interval, it leaves
+     * the watchers with the same filters. Returns false if all want the same events.
      */
     private boolean narrow(List<Watcher> round, WatcherIndex wanted, long from) {
         lock.lock();
@@ -505,6 +506,11 @@ public final class WatchHub {
             List<WatcherGroup> groups = round.stream().map(wanted::groupOf).distinct().toList();
             List<WatcherGroup> kept = groups.subList(0, (groups.size() + 1) / 2);
             round.removeIf(watcher -> !kept.contains(wanted.groupOf(watcher)));
+            if (groups.size() == 1) {
+                Watcher first = round.getFirst();
+                round.removeIf(each ->
+                        each.noPut != first.noPut || each.noDelete != first.noDelete);
+            }
             return round.size() < before;
         } finally {
             lock.unlock();
@@ -535,15 +541,13 @@ public final class WatchHub {
      * @return null if the events of {@code from} take more than {@code heapBytesMax}
      */
     private History.@Nullable Slice readIntact(long from, WatcherIndex wanted, long heapBytesMax) {
+        // Only under a limit can the events that all filter out do harm.
+        History.Filter filter =
+                heapBytesMax == Long.MAX_VALUE ? (key, _) -> wanted.concerns(key) : wanted::wants;
         for (int scannedMax = SCANNED_PER_ROUND; scannedMax > 0; scannedMax /= 2) {
             try {
                 return history.readWithin(
-                        from,
-                        wanted::concerns,
-                        EVENTS_PER_ROUND,
-                        BYTES_PER_ROUND,
-                        scannedMax,
-                        heapBytesMax);
+                        from, filter, EVENTS_PER_ROUND, BYTES_PER_ROUND, scannedMax, heapBytesMax);
             } catch (DatabaseException.Corrupted _) {
                 // The database has told its listener.
             }

@@ -14,10 +14,14 @@ final class WatcherIndex {
     private final Map<ByteKey, WatcherGroup> points = new HashMap<>();
     private final IntervalTree intervals = new IntervalTree();
     private int watchers;
+    private boolean wantsPuts;
+    private boolean wantsDeletes;
 
     void add(Watcher watcher) {
         group(watcher.key, watcher.end).add(watcher);
         watchers++;
+        wantsPuts |= !watcher.noPut;
+        wantsDeletes |= !watcher.noDelete;
     }
 
     void remove(Watcher watcher) {
@@ -57,6 +61,11 @@ final class WatcherIndex {
     boolean concerns(byte[] key) {
         return (!points.isEmpty() && points.containsKey(new ByteKey(key)))
                 || intervals.contains(key);
+    }
+
+    /** Like {@link #concerns}, unless every watcher that was added filters such changes out. */
+    boolean wants(byte[] key, boolean isDelete) {
+        return (isDelete ? wantsDeletes : wantsPuts) && concerns(key);
     }
 
     WatcherGroup groupOf(Watcher watcher) {
