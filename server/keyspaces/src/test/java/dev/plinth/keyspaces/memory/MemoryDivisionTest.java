@@ -219,6 +219,31 @@ class MemoryDivisionTest {
     }
 
     @Test
+    void unreadBacklogIsTakenBackForAStoreThatFallsShort() {
+        MemoryBudget stalled = new MemoryBudget(TOTAL);
+        stalled.showWholeBacklog();
+        Allowance requests = stalled.share().of(Kind.REQUESTS);
+        long bytes = TOTAL * 7 / 10;
+        division.add(
+                requests,
+                new Loan(requests::usedBytes, () -> stalled.releaseBacklog(Use.WATCHES, bytes)));
+        Store modest = keyspaces(1).getFirst();
+        stalled.chargeBacklog(Use.WATCHES, bytes);
+
+        modest.allowance.fellShort();
+        pass(2);
+
+        assertThat(stalled.chargedBytes(Use.WATCHES)).isZero();
+    }
+
+    @Test
+    void fanOutOfTheMainStoreLeavesRoomForKeyspaces() {
+        List<MemoryBudget> all = budgets();
+        all.getFirst().chargeBacklog(Use.WATCHES, 10 * TOTAL);
+        assertThat(all.getLast().largestBytes()).isGreaterThan(all.getLast().limitBytes() / 2);
+    }
+
+    @Test
     void largeResponseWaitsForTheMemoryOfAnotherTenant() {
         List<MemoryBudget> all = budgets();
         Reservation unread = new Reservation(all.getLast(), Use.READS);

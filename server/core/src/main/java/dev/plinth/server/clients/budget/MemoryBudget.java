@@ -85,6 +85,9 @@ public final class MemoryBudget {
     private final AtomicBoolean isSecondPlanned = new AtomicBoolean();
     private volatile @Nullable ScheduledExecutorService timer;
 
+    /** How much of the backlog other stores see. */
+    private volatile long seenBacklogBytesMax;
+
     /**
      * Creates a budget that only watchers make smaller.
      *
@@ -121,6 +124,7 @@ public final class MemoryBudget {
             throw new IllegalArgumentException("budget of " + limitBytes + " bytes");
         }
         this.limitBytes = limitBytes;
+        this.seenBacklogBytesMax = limitBytes / BACKLOG_PARTS;
         this.share = share;
         this.incomingBytesMax = incomingBytesMax;
         this.leaseBytes = leaseBytes;
@@ -141,7 +145,19 @@ public final class MemoryBudget {
     private long heldBytes() {
         return incoming.takenBytes()
                 + outgoing.takenBytes()
-                + Math.min(backlog.get(), limitBytes / BACKLOG_PARTS);
+                + Math.min(backlog.get(), seenBacklogBytesMax);
+    }
+
+    /**
+     * Lets other stores see all of the backlog, so that they leave room for it, and it can be taken
+     * back. The store's own calls still lose only a quarter to it.
+     *
+     * <p>Only for a keyspace, whose streams and long messages are limited. The main store charges a
+     * shared event once for each of any number of streams, which would crowd out all keyspaces.
+     */
+    public void showWholeBacklog() {
+        seenBacklogBytesMax = Long.MAX_VALUE;
+        refresh();
     }
 
     private long lastingBytes() {

@@ -1,0 +1,71 @@
+package dev.plinth.keyspaces.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import dev.plinth.walio.io.LinuxDisk;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Keyspaces whose clients each leave the longest possible watch message unread. */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class UnreadBacklogTest {
+    /** As much as the host divides. */
+    private static final long BUDGET_BYTES = 64 << 20;
+
+    private static final ByteString KEY = ByteString.copyFromUtf8("k");
+
+    @TempDir Path folder;
+
+    @Test
+    void togetherTheyStayWithinTheBudgetAndServeSmallCalls() throws Exception {
+        try (TestHost host =
+                new TestHost(
+                        new LinuxDisk(),
+                        folder.resolve("data"),
+                        new ConcurrentHashMap<>(),
+                        "--memory-budget-bytes=" + BUDGET_BYTES)) {
+            List<Replica> replicas = new ArrayList<>();
+            for (int id = 1; id <= 3; id++) {
+                Keyspace keyspace = TestHost.keyspace("k" + id, id, 0, 0);
+                host.replicas.found(keyspace, 1, null);
+                replicas.add(host.open(keyspace).announced().replica());
+            }
+
+            // A client brings the services of its keyspace into being.
+            List<TenantClient> clients = new ArrayList<>();
+            for (Replica replica : replicas) {
+                clients.add(new TenantClient(replica));
+            }
+
+            long sum = 0;
+            for (Replica replica : replicas) {
+                MemoryBudget memory = replica.services().memory();
+                long bytes = memory.share().of(Kind.REQUESTS).limitBytes();
+                assertThat(memory.hasBacklogReserve(() -> {})).isTrue();
+                memory.chargeBacklog(Use.WATCHES, bytes);
+                sum += bytes;
+            }
+
+            assertThat(sum).isLessThan(BUDGET_BYTES);
+            PutRequest put = PutRequest.newBuilder().setKey(KEY).build();
+            RangeRequest range = RangeRequest.newBuilder().setKey(KEY).build();
+            for (TenantClient client : clients) {
+                assertThat(client.call(KVGrpc.getPutMethod(), put).isOk()).isTrue();
+                assertThat(client.call(KVGrpc.getRangeMethod(), range).isOk()).isTrue();
+            }
+        }
+    }
+}
