@@ -508,8 +508,8 @@ public final class WatchHub {
             round.removeIf(watcher -> !kept.contains(wanted.groupOf(watcher)));
             if (groups.size() == 1) {
                 Watcher first = round.getFirst();
-                round.removeIf(each ->
-                        each.noPut != first.noPut || each.noDelete != first.noDelete);
+                round.removeIf(
+                        each -> each.noPut != first.noPut || each.noDelete != first.noDelete);
             }
             return round.size() < before;
         } finally {

@@ -1,8 +1,9 @@
-package dev.plinth.server.clients.api;
+package dev.plinth.server.clients.call;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.server.clients.api.CallMetrics;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.shared.observe.Metrics;
