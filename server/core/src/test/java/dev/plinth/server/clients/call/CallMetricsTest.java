@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.server.clients.api.CallMetrics;
+import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.shared.observe.Metrics;
