@@ -48,7 +48,9 @@ public final class SpilledSegment extends RevisionSegment {
         }
         try (Arena arena = Arena.ofConfined()) {
             int at = Math.toIntExact(markOffset(count, count));
-            MemorySegment image = arena.allocate(Math.toIntExact(at + pairBytes));
+            // The offsets are ints.
+            int imageBytes = Math.toIntExact(at + pairBytes);
+            MemorySegment image = arena.allocate(imageBytes);
             int index = 0;
             for (RevisionSegment part : parts) {
                 for (int entry = 0; entry < part.entries(); entry++, index++) {

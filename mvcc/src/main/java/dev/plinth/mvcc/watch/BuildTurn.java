@@ -20,6 +20,9 @@ public final class BuildTurn {
 
     private long unclaimedSinceNanos;
 
+    /** Creates a turn that nobody has. */
+    public BuildTurn() {}
+
     /**
      * Takes the turn, or a place in the queue. The caller must then ask again from time to time.
      *

@@ -242,11 +242,13 @@ class GreedyTenantTest {
             streams.add(greedy.open(WatchGrpc.getWatchMethod()));
         } while (streams.getLast().end() == null && streams.size() < 1000);
         assertRefused(streams.getLast().end(), "open calls");
-        assertThat(greedy.open(LeaseGrpc.getLeaseKeepAliveMethod()).end()).isNull();
+        streams.add(greedy.open(LeaseGrpc.getLeaseKeepAliveMethod()));
+        assertThat(streams.getLast().end()).isNull();
         assertThat(new TenantClient(found(host, 2)).call(KVGrpc.getPutMethod(), put("k")))
                 .matches(Status::isOk);
 
         streams.forEach(stream -> stream.call.cancel());
+        greedy.awaitRelease();
         succeed(KVGrpc.getPutMethod(), put("k"));
     }
 

@@ -10,6 +10,8 @@ import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.shared.memory.Allowance;
+import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.util.List;
@@ -20,11 +22,13 @@ import org.jspecify.annotations.Nullable;
 /** Calls the services of a replica without a socket. The test's thread is the event loop. */
 final class TenantClient {
     private final LocalServices services;
+    private final Allowance calls;
     private final Client client = Client.local(new Origin("", 0, ""), null);
     private final BlockingQueue<Runnable> events = new LinkedBlockingQueue<>();
 
     TenantClient(Replica replica) {
         Services all = new Services(replica.services(), false, replica.addedCalls());
+        calls = replica.services().memory().share().of(Kind.CALLS);
         services =
                 new LocalServices(
                         new MethodTable(all.methods(_ -> Meter.NONE), _ -> Meter.NONE, 2 << 20),
@@ -40,6 +44,13 @@ final class TenantClient {
         open.call.sendRequest(request);
         open.call.halfClose();
         return open;
+    }
+
+    /** Waits until no call is charged. A cancelled one is, until a pool has cleared up after it. */
+    void awaitRelease() {
+        while (calls.usedBytes() > 0) {
+            Thread.onSpinWait();
+        }
     }
 
     Open open(MethodDescriptor<?, ?> method) {

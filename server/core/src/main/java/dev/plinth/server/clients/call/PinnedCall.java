@@ -132,6 +132,7 @@ public abstract class PinnedCall extends TurnTaker {
         }
     }
 
+    @SuppressWarnings("NullAway") // the updater's type cannot say that the field may be null
     private void runOnDrop() {
         Runnable task = ON_DROP.getAndSet(this, null);
         if (task != null) {

@@ -50,8 +50,8 @@ final class CancelledCallsTest {
             RangeRequest.newBuilder().setKey(LONG_KEY).build();
     private static final RangeRequest SHORT_READ =
             RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8("k")).build();
-    private static final RefusedException TIMEOUT = RefusedException.of(EtcdError.TIMEOUT);
 
+    private final RefusedException timeout = RefusedException.of(EtcdError.TIMEOUT);
     private final MemoryBudget memory = new MemoryBudget(BUDGET_BYTES);
     private final Allowance calls = memory.share().of(Kind.CALLS);
     private final Queue<Runnable> pool = new ArrayDeque<>();
@@ -141,7 +141,7 @@ final class CancelledCallsTest {
     private void endBarriers(boolean hasLeader) {
         List<Barrier> waiting = List.copyOf(around.member.late);
         around.member.late.clear();
-        waiting.forEach(hasLeader ? Barrier::passed : barrier -> barrier.failed(TIMEOUT));
+        waiting.forEach(hasLeader ? Barrier::passed : barrier -> barrier.failed(timeout));
     }
 
     private void assertNothingIsCharged() {
@@ -275,7 +275,7 @@ final class CancelledCallsTest {
         call.cancel();
         assertThat(calls.usedBytes()).isZero();
         assertThat(memory.chargedBytes(Use.WRITES)).isGreaterThan(20_000);
-        around.member.proposals.forEach(proposal -> proposal.failed(TIMEOUT));
+        around.member.proposals.forEach(proposal -> proposal.failed(timeout));
         assertNothingIsCharged();
     }
 
