@@ -39,6 +39,7 @@ final class PooledAgent implements AgentRunner.Driver {
     private final Agent agent;
     private final AgentRunner runner;
     private final Executor pool;
+    private final Executor background;
     private final ScheduledExecutorService alarms;
     private final Clock clock;
     private final Runnable task = this::run;
@@ -53,15 +54,20 @@ final class PooledAgent implements AgentRunner.Driver {
     private @Nullable Future<?> alarm;
     private long alarmNanos;
 
+    /**
+     * @param background gets the turns for {@linkplain Agent#hasLongWork long work}
+     */
     PooledAgent(
             Agent agent,
             AgentRunner runner,
             Executor pool,
+            Executor background,
             ScheduledExecutorService alarms,
             Clock clock) {
         this.agent = agent;
         this.runner = runner;
         this.pool = pool;
+        this.background = background;
         this.alarms = alarms;
         this.clock = clock;
     }
@@ -92,7 +98,7 @@ final class PooledAgent implements AgentRunner.Driver {
 
     private void submit() {
         try {
-            pool.execute(task);
+            (agent.hasLongWork() ? background : pool).execute(task);
         } catch (RejectedExecutionException _) {
             // The keyspace has stopped. The state stays, so nobody tries again.
         }

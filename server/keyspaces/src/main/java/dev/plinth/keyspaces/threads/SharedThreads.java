@@ -181,7 +181,12 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         @Override
         public Driver drive(Agent agent, Work work) {
             return new PooledAgent(
-                    agent, this, Objects.requireNonNull(turns.get(work)), alarms, clock);
+                    agent,
+                    this,
+                    Objects.requireNonNull(turns.get(work)),
+                    Objects.requireNonNull(turns.get(Work.COMMIT)),
+                    alarms,
+                    clock);
         }
 
         @Override

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.AgentRunner;
 import dev.plinth.server.shared.agent.TurnAgent;
 import dev.plinth.server.shared.lifecycle.RunningParts;
@@ -85,6 +86,38 @@ class SharedThreadsTest {
         calls.computations().execute(computation);
         assertThat(computation.get()).isEqualTo(Math.min(19, ownNice() + 5));
         assertThat(read.get()).isEqualTo(ownNice());
+    }
+
+    @Test
+    void longWorkOfAnUrgentAgentHasALowerPriority() throws Exception {
+        FutureTask<Integer> turn = new FutureTask<>(SharedThreadsTest::ownNice);
+        Agent agent =
+                new Agent() {
+                    @Override
+                    public String name() {
+                        return "installer";
+                    }
+
+                    @Override
+                    public int doWork() {
+                        turn.run();
+                        return 0;
+                    }
+
+                    @Override
+                    public long idleNanosMax() {
+                        return Long.MAX_VALUE;
+                    }
+
+                    @Override
+                    public boolean hasLongWork() {
+                        return true;
+                    }
+                };
+        try (AgentRunner.Driver driver = replica.agents().drive(agent, AgentRunner.Work.APPLY)) {
+            driver.start();
+            assertThat(turn.get()).isEqualTo(Math.min(19, ownNice() + 5));
+        }
     }
 
     @Test

@@ -271,6 +271,12 @@ public final class ApplyLoop implements Agent {
         return Long.MAX_VALUE;
     }
 
+    /** An install reads the whole database. */
+    @Override
+    public boolean hasLongWork() {
+        return install != null;
+    }
+
     private boolean hasQueued() {
         return !queue.isEmpty() || chore.get() != null;
     }
@@ -316,6 +322,7 @@ public final class ApplyLoop implements Agent {
             } else if (entries.isEmpty()) {
                 Install waiting = connected(install);
                 restore(waiting.snapshot());
+                install = null;
                 waiting.done().run();
                 done++;
             } else {

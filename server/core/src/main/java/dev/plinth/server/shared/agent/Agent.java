@@ -14,4 +14,12 @@ public interface Agent {
 
     /** After how many nanoseconds {@link #doWork} must run again even if nothing arrives. */
     long idleNanosMax();
+
+    /**
+     * Whether the next turn is far longer than usual, so that it should give way to other stores'
+     * calls. Any thread.
+     */
+    default boolean hasLongWork() {
+        return false;
+    }
 }

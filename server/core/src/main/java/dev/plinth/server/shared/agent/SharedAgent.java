@@ -55,6 +55,11 @@ public final class SharedAgent implements Agent {
     }
 
     @Override
+    public boolean hasLongWork() {
+        return agent.hasLongWork();
+    }
+
+    @Override
     public int doWork() {
         isDue = true;
         return baton.turn(hasWork, ownTurn, waker);
