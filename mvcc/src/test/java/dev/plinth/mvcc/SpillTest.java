@@ -1,18 +1,18 @@
 package dev.plinth.mvcc;
 
+import static dev.plinth.mvcc.SpillingStores.SCRATCH;
+import static dev.plinth.mvcc.SpillingStores.newDisk;
+import static dev.plinth.mvcc.SpillingStores.open;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.mvcc.backend.Backend;
-import dev.plinth.mvcc.backend.BackendOptions;
-import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.mvcc.watch.RecordingSink;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.mvcc.watch.WatchRequest;
 import dev.plinth.mvcc.watch.WatchSink;
 import dev.plinth.mvcc.watch.WatchStream;
-import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
@@ -24,7 +24,6 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -35,9 +34,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class SpillTest {
-    private static final Path DIR = Path.of("/data");
-    private static final Path FILE = DIR.resolve("db");
-    private static final Path SCRATCH = DIR.resolve("scratch");
     private static final byte[] FIRST = {0};
     private static final byte[] ALL = {};
 
@@ -218,27 +214,6 @@ class SpillTest {
 
             assertThat(member.store().watchHub().slowWatcherCount()).isEqualTo(1);
         }
-    }
-
-    private static SimulatedDisk newDisk() {
-        SimulatedDisk made = new SimulatedDisk();
-        made.makeDurableDirectory(DIR);
-        return made;
-    }
-
-    private static TestMember open(SimulatedDisk on, int spillBytes) {
-        Database database =
-                Database.openWithChecksums(
-                        on,
-                        FILE,
-                        Backend.databaseOptions()
-                                .withInitialMapBytes(1 << 20)
-                                .withAllocationStepBytes(1 << 20));
-        Backend backend = Backend.open(database, BackendOptions.DEFAULT);
-        if (spillBytes > 0) {
-            backend.spillTo(on, SCRATCH, spillBytes);
-        }
-        return new TestMember(backend, StoreOptions.DEFAULT, LessorOptions.DEFAULT);
     }
 
     private TestMember filled() {

@@ -1,14 +1,14 @@
 package dev.plinth.mvcc;
 
+import static dev.plinth.mvcc.SpillingStores.FILE;
+import static dev.plinth.mvcc.SpillingStores.newDisk;
+import static dev.plinth.mvcc.SpillingStores.open;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.mvcc.backend.Backend;
-import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.backend.SchemaBucket;
-import dev.plinth.mvcc.lease.LessorOptions;
-import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
@@ -19,7 +19,6 @@ import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
 import java.lang.foreign.Arena;
-import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -28,8 +27,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Interrupts the flush of a transaction that has spilled, which takes several commits. */
 class SteppedFlushTest {
-    private static final Path DIR = Path.of("/data");
-    private static final Path FILE = DIR.resolve("db");
     private static final int SPILL_BYTES = 4000;
     private static final long MINUTE_NANOS = 60_000_000_000L;
 
@@ -149,27 +146,6 @@ class SteppedFlushTest {
                 file.pwrite(arena.allocate(1), at);
             }
         }
-    }
-
-    private static SimulatedDisk newDisk() {
-        SimulatedDisk disk = new SimulatedDisk();
-        disk.makeDurableDirectory(DIR);
-        return disk;
-    }
-
-    private static TestMember open(SimulatedDisk disk, int spillBytes) {
-        Database database =
-                Database.openWithChecksums(
-                        disk,
-                        FILE,
-                        Backend.databaseOptions()
-                                .withInitialMapBytes(1 << 20)
-                                .withAllocationStepBytes(64 << 10));
-        Backend backend = Backend.open(database, BackendOptions.DEFAULT);
-        if (spillBytes > 0) {
-            backend.spillTo(disk, DIR.resolve("scratch"), spillBytes);
-        }
-        return new TestMember(backend, StoreOptions.DEFAULT, LessorOptions.DEFAULT);
     }
 
     /** A durable state with free pages, which the steps will reuse. */
