@@ -275,6 +275,8 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
         proposalEnded();
         admission.proposer().release(array, null);
         Proposer.respond(this, result);
+        message = null;
+        forgetRequest();
     }
 
     @Override

@@ -88,6 +88,14 @@ public abstract class SingleRequest extends Receiver implements Pace {
         return decoder.decode(bytes, offset, length);
     }
 
+    /**
+     * Call this when nothing reads the request any more. A call that has waited long is in the old
+     * generation, and would drag its request there even after its end.
+     */
+    protected final void forgetRequest() {
+        array = NO_REQUEST;
+    }
+
     @Override
     public final void halfClosed() {
         if (length < 0) {

@@ -23,6 +23,8 @@ import dev.plinth.server.clients.encoding.PlainEncoding;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.state.apply.RequestValidator;
+import dev.plinth.server.state.result.ApplyResult;
+import dev.plinth.server.state.result.ResponseBody;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -96,6 +98,19 @@ final class KvCallTest {
                 .isEqualTo(EntryWriter.encode(InternalRaftRequest.PUT_FIELD_NUMBER, put, header));
         assertThat(call.entry().length == call.arrayFor(put.getSerializedSize()).length)
                 .isEqualTo(nameBytes <= 100);
+    }
+
+    @Test
+    void anAppliedCallNoLongerKeepsItsRequest() {
+        FakeCall call = put("0a016b120176");
+        KvCall write = (KvCall) call.listener;
+        assertThat(write.entry()).isNotEmpty();
+
+        write.applied(new ApplyResult.Done(2, ResponseBody.EMPTY));
+
+        assertThat(call.hasEnded()).isTrue();
+        assertThat(write.entry()).isEmpty();
+        assertThat(memory.chargedBytes(Use.WRITES)).isZero();
     }
 
     private void restart(int requestBytesMax, int txnOperationsMax, Executor threads) {
