@@ -1,18 +1,25 @@
 package dev.plinth.server.state.apply;
 
-import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.UnsafeByteOperations;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.mvcc.RangeResult;
+import java.io.IOException;
+import java.lang.foreign.ValueLayout;
 
 /** Decodes stored pairs into messages, for responses that combine several results. */
 final class StoredPairs {
     private StoredPairs() {}
 
     static KeyValue message(RangeResult result, int i) {
+        // The key and the value point into this one copy. The parser would make up to three.
+        byte[] copy = result.encoded(i).toArray(ValueLayout.JAVA_BYTE);
+        CodedInputStream in = UnsafeByteOperations.unsafeWrap(copy).newCodedInput();
+        in.enableAliasing(true);
         try {
-            return KeyValue.parseFrom(result.encoded(i).asByteBuffer());
-        } catch (InvalidProtocolBufferException e) {
+            return KeyValue.parseFrom(in);
+        } catch (IOException e) {
             // If the page has changed since its check, this names it.
             result.recheck();
             throw new IllegalStateException(
