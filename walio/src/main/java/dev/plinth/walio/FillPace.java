@@ -28,6 +28,9 @@ final class FillPace {
 
     private static final long LARGE_COMMIT_BYTES = 256 << 10;
 
+    /** A few small commits between large ones do not end a flood. */
+    static final int SMALL_COMMITS_AFTER_FLOOD = 8;
+
     private static final long NEVER = Long.MAX_VALUE;
 
     private final boolean isElastic;
@@ -41,7 +44,10 @@ final class FillPace {
     private volatile long position;
     private volatile long wakePosition = NEVER;
 
-    private volatile boolean isCommitLarge;
+    private volatile boolean areCommitsLarge;
+
+    /** Since the last large one. Only for the log writer. */
+    private int smallCommits = SMALL_COMMITS_AFTER_FLOOD;
 
     private long seenPosition = -1;
     private long seenNanos;
@@ -75,7 +81,9 @@ final class FillPace {
 
     /** Notes where a commit has ended. Returns whether the filler must be woken. */
     boolean advanceTo(long logPosition) {
-        isCommitLarge = logPosition - position >= LARGE_COMMIT_BYTES;
+        boolean isLarge = logPosition - position >= LARGE_COMMIT_BYTES;
+        smallCommits = isLarge ? 0 : Math.min(smallCommits + 1, SMALL_COMMITS_AFTER_FLOOD);
+        areCommitsLarge = smallCommits < SMALL_COMMITS_AFTER_FLOOD;
         position = logPosition;
         return logPosition >= wakePosition;
     }
@@ -97,7 +105,7 @@ final class FillPace {
             return 0;
         }
         if (isOutpaced(zeroedTo) && !isIdle) {
-            return 0; // The next commit wakes the filler, and may be a small one.
+            return 0; // Each commit wakes the filler, and the flood may end.
         }
         wakePosition = NEVER;
         seenNanos = nowNanos;
@@ -109,7 +117,7 @@ final class FillPace {
     }
 
     private boolean isOutpaced(long zeroedTo) {
-        return isCommitLarge && zeroedTo > 0 && isBehind(zeroedTo);
+        return areCommitsLarge && zeroedTo > 0 && isBehind(zeroedTo);
     }
 
     /** Whether to reserve the rest now, so that the log will not have to wait for that. */

@@ -115,21 +115,26 @@ class BackgroundWorkTest {
     void aBurstGetsLargePieces() throws IOException {
         CountDownLatch complete = completion(NEXT);
         try (SegmentAllocator allocator = allocator()) {
-            allocator.committed(SEGMENT_BYTES - 4096);
-            allocator.committed(SEGMENT_BYTES);
+            for (int left = FillPace.SMALL_COMMITS_AFTER_FLOOD; left >= 0; left--) {
+                allocator.committed(SEGMENT_BYTES - left * 4096L);
+            }
             assertThat(doDueWork(allocator)).isEqualTo(SEGMENT_BYTES / FillPace.LARGE_PIECE_BYTES);
             assertThat(complete.getCount()).isZero();
         }
     }
 
     @Test
-    void largeCommitsGetNoZerosUntilASmallOneComes() throws IOException {
+    void largeCommitsGetNoZerosUntilSeveralSmallOnesHaveCome() throws IOException {
         CountDownLatch complete = completion(NEXT);
         try (SegmentAllocator allocator = allocator()) {
             var _ = doDueWork(allocator);
-            allocator.committed(SEGMENT_BYTES / 2);
-            assertThat(doDueWork(allocator)).isZero();
-            allocator.committed(SEGMENT_BYTES / 2 + 4096);
+            long position = SEGMENT_BYTES / 2;
+            for (int small = 0; small < FillPace.SMALL_COMMITS_AFTER_FLOOD; small++) {
+                allocator.committed(position);
+                assertThat(doDueWork(allocator)).isZero();
+                position += 4096;
+            }
+            allocator.committed(position);
             assertThat(doDueWork(allocator)).isPositive();
             assertThat(complete.getCount()).isZero();
         }
