@@ -65,11 +65,15 @@ record FirstFiles(
         RestoredMember.writeEmpty(disk, clock, dir.wal(), owner, founders, version, wal);
     }
 
-    void fromSnapshot(DataDir dir, ClusterMember founder, Path snapshot, SnapshotCheck check)
+    /**
+     * @param gentle the disk for the copies of the snapshot
+     */
+    void fromSnapshot(
+            DataDir dir, ClusterMember founder, Path snapshot, SnapshotCheck check, Disk gentle)
             throws IOException, StartException {
         ClusterView founders = view(List.of(founder));
         Path copy = dir.snap().resolve("db.tmp");
-        copyChecked(snapshot, copy);
+        copyChecked(gentle, snapshot, copy);
         try {
             try (Database database = Database.open(disk, copy, OPTIONS)) {
                 try (ReadTransaction read = database.beginRead()) {
@@ -83,7 +87,7 @@ record FirstFiles(
             }
             // The keyspace's own snapshots would show what the free pages still have of the source
             // cluster.
-            Compaction.copy(disk, copy, dir.database(), OPTIONS, TRANSACTION_BYTES);
+            Compaction.copy(gentle, copy, dir.database(), OPTIONS, TRANSACTION_BYTES);
         } catch (DatabaseException | IllegalArgumentException e) {
             throw new StartException("the snapshot cannot be used: " + e.getMessage(), e);
         }
@@ -105,7 +109,8 @@ record FirstFiles(
         }
     }
 
-    private void copyChecked(Path snapshot, Path copy) throws IOException, StartException {
+    private static void copyChecked(Disk disk, Path snapshot, Path copy)
+            throws IOException, StartException {
         SavedSnapshot copied;
         try (DiskFile source = disk.open(snapshot, 0, OpenFlag.READ);
                 DiskFile target =

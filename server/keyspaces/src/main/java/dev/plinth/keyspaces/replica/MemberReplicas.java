@@ -40,6 +40,7 @@ import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /** The replicas of one member. */
@@ -161,7 +162,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                 new SnapshotCheck(
                                         shared.engines().totalBytes(Kind.SETTINGS),
                                         shared.engines().totalBytes(Kind.LEASES),
-                                        shared.engines().totalBytes(Kind.INDEX)));
+                                        shared.engines().totalBytes(Kind.INDEX)),
+                                new GentleDisk(main.disk(), main.clock(), LockSupport::parkNanos));
                     }
                 });
     }
