@@ -2,6 +2,7 @@ package dev.plinth.keyspaces.admin;
 
 import com.google.protobuf.StringValue;
 import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.replica.GentleDisk;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.call.Client;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 /** Serves the {@link KeyspaceCalls}. The core has checked the user, and lets the methods block. */
 final class KeyspaceService implements AutoCloseable {
@@ -43,7 +45,7 @@ final class KeyspaceService implements AutoCloseable {
         this.certificates = new Certificates(config);
         this.transfers =
                 new Transfers(
-                        disk,
+                        new GentleDisk(disk, main.measurements().clock(), LockSupport::parkNanos),
                         dataDir,
                         main.measurements().clock(),
                         main.random(),
@@ -90,7 +92,7 @@ final class KeyspaceService implements AutoCloseable {
             return reports.of(decode(request, MemberReport.Request.class), call.nanosLeft());
         }
         if (method.equals(KeyspaceCalls.TRANSFER)) {
-            return transfer(decode(request, Transfer.class));
+            return transfer(PieceText.cut(request));
         }
         Change change = decode(request, Change.class);
         if (method.equals(KeyspaceCalls.CHECK)) {
@@ -130,11 +132,13 @@ final class KeyspaceService implements AutoCloseable {
         return new Changes(parts, certificates, transfers, change, Client.of(call.call()).origin());
     }
 
-    private Transfer.Progress transfer(Transfer step) throws RefusedException, IOException {
+    private Object transfer(PieceText request) throws RefusedException, IOException {
+        Transfer step = decode(request.document(), Transfer.class);
+        String data = request.base64().isEmpty() ? step.data() : request.base64();
         return switch (step.action()) {
             case UPLOAD -> transfers.beginUpload(step.bytes());
             case DOWNLOAD -> download(Lookup.replica(parts.local(), step.keyspace()));
-            case WRITE_PIECE -> transfers.write(step.id(), step.bytes(), step.data());
+            case WRITE_PIECE -> transfers.write(step.id(), step.bytes(), data);
             case READ_PIECE -> transfers.read(step.id(), step.bytes());
             case CANCEL -> {
                 transfers.end(step.id());

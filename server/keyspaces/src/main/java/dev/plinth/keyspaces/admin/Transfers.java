@@ -1,5 +1,6 @@
 package dev.plinth.keyspaces.admin;
 
+import com.google.protobuf.StringValue;
 import dev.plinth.mvcc.backend.BackendSnapshot;
 import dev.plinth.server.insight.Amounts;
 import dev.plinth.server.shared.observe.Log;
@@ -147,17 +148,16 @@ final class Transfers implements AutoCloseable {
         return new Transfer.Progress(id, upload.totalBytes(), PIECE_BYTES, "");
     }
 
-    Transfer.Progress read(String id, long offset) throws IOException, RefusedException {
+    /** Returns an encoded {@link Transfer.Progress}. */
+    StringValue read(String id, long offset) throws IOException, RefusedException {
         Download download = use(id, Download.class);
         boolean continues = false;
         try {
             byte[] piece = download.read(offset);
             continues = offset + piece.length < download.totalBytes();
-            return new Transfer.Progress(
-                    id,
-                    download.totalBytes(),
-                    PIECE_BYTES,
-                    Base64.getEncoder().encodeToString(piece));
+            return PieceText.paste(
+                    new Transfer.Progress(id, download.totalBytes(), PIECE_BYTES, ""),
+                    PieceText.base64Of(piece));
         } finally {
             if (!continues) {
                 end(id);

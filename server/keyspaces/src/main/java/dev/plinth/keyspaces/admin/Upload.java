@@ -56,8 +56,6 @@ final class Upload implements Transfers.Open {
         try (Arena arena = Arena.ofConfined()) {
             file.pwrite(arena.allocateFrom(ValueLayout.JAVA_BYTE, piece), offset);
         }
-        // Gigabytes of dirty pages would delay the syncs of all logs on this disk.
-        file.startWriteback(offset, piece.length);
         digest.add(piece);
         isVerified = missingBytes() == 0 && digest.matches();
         if (missingBytes() == 0 && !isVerified) {

@@ -1,10 +1,12 @@
 package dev.plinth.lab.keyspaces;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.StringValue;
 import dev.plinth.keyspaces.admin.Change;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.Outcome;
+import dev.plinth.keyspaces.admin.PieceText;
 import dev.plinth.keyspaces.admin.ReplicaReport;
 import dev.plinth.keyspaces.admin.Transfer;
 import dev.plinth.keyspaces.catalog.Address;
@@ -39,7 +41,7 @@ final class Operator implements AutoCloseable {
     /** A snapshot file in memory, as the pieces of its transfer. */
     record Snapshot(long bytes, List<Piece> pieces) {}
 
-    record Piece(long offset, String base64) {}
+    record Piece(long offset, ByteString base64) {}
 
     Operator(String endpoint) {
         this.endpoint = endpoint;
@@ -58,11 +60,13 @@ final class Operator implements AutoCloseable {
     }
 
     Snapshot save(String keyspace) throws IOException {
-        Transfer.Progress begun = step(Transfer.Action.DOWNLOAD, keyspace, "", 0, "");
+        Transfer.Progress begun = step(Transfer.Action.DOWNLOAD, keyspace, "", 0, ByteString.EMPTY);
         List<Piece> pieces = new ArrayList<>();
         for (long offset = 0; offset < begun.totalBytes(); ) {
-            String data = step(Transfer.Action.READ_PIECE, keyspace, begun.id(), offset, "").data();
-            pieces.add(new Piece(offset, data));
+            String data =
+                    step(Transfer.Action.READ_PIECE, keyspace, begun.id(), offset, ByteString.EMPTY)
+                            .data();
+            pieces.add(new Piece(offset, ByteString.copyFromUtf8(data)));
             offset += Base64.getDecoder().decode(data).length;
         }
         return new Snapshot(begun.totalBytes(), pieces);
@@ -70,7 +74,8 @@ final class Operator implements AutoCloseable {
 
     /** Restores without a jump of the revision, which only clients with a cache need. */
     void restore(String keyspace, Snapshot snapshot) throws IOException {
-        String id = step(Transfer.Action.UPLOAD, keyspace, "", snapshot.bytes(), "").id();
+        String id =
+                step(Transfer.Action.UPLOAD, keyspace, "", snapshot.bytes(), ByteString.EMPTY).id();
         for (Piece piece : snapshot.pieces()) {
             var _ = step(Transfer.Action.WRITE_PIECE, keyspace, id, piece.offset(), piece.base64());
         }
@@ -97,9 +102,9 @@ final class Operator implements AutoCloseable {
     }
 
     private Transfer.Progress step(
-            Transfer.Action action, String keyspace, String id, long bytes, String data)
+            Transfer.Action action, String keyspace, String id, long bytes, ByteString base64)
             throws IOException {
-        Transfer step = new Transfer(action, keyspace, id, bytes, data);
+        StringValue step = PieceText.paste(new Transfer(action, keyspace, id, bytes, ""), base64);
         return call(KeyspaceCalls.TRANSFER, step, Transfer.Progress.class);
     }
 

@@ -1,6 +1,8 @@
 package dev.plinth.tools.keyspace;
 
+import com.google.protobuf.ByteString;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.PieceText;
 import dev.plinth.keyspaces.admin.SnapshotDigest;
 import dev.plinth.keyspaces.admin.Transfer;
 import dev.plinth.keyspaces.admin.Transfer.Action;
@@ -44,7 +46,7 @@ final class SnapshotTransfer implements AutoCloseable {
                 if (piece.length == 0) {
                     throw new IOException(file + " has become shorter during the upload");
                 }
-                var _ = step(Action.WRITE_PIECE, sent, Base64.getEncoder().encodeToString(piece));
+                var _ = step(Action.WRITE_PIECE, sent, PieceText.base64Of(piece));
                 sent += piece.length;
                 progress.update(sent, bytes);
             }
@@ -62,7 +64,12 @@ final class SnapshotTransfer implements AutoCloseable {
             while (digest.missingBytes() > 0) {
                 byte[] piece =
                         Base64.getDecoder()
-                                .decode(step(Action.READ_PIECE, digest.seenBytes(), "").data());
+                                .decode(
+                                        step(
+                                                        Action.READ_PIECE,
+                                                        digest.seenBytes(),
+                                                        ByteString.EMPTY)
+                                                .data());
                 if (piece.length == 0 || piece.length > digest.missingBytes()) {
                     throw new IOException(
                             "the member has sent a piece of " + piece.length + " bytes");
@@ -80,18 +87,19 @@ final class SnapshotTransfer implements AutoCloseable {
     }
 
     private Transfer.Progress begin(Action action, long bytes) throws CallFailure {
-        Transfer.Progress begun = step(action, bytes, "");
+        Transfer.Progress begun = step(action, bytes, ByteString.EMPTY);
         id = begun.id();
         isLeftOver = true;
         return begun;
     }
 
-    private Transfer.Progress step(Action action, long bytes, String data) throws CallFailure {
+    private Transfer.Progress step(Action action, long bytes, ByteString base64)
+            throws CallFailure {
         try {
             return members.call(
                     endpoint,
                     KeyspaceCalls.TRANSFER,
-                    new Transfer(action, run.name(), id, bytes, data),
+                    PieceText.paste(new Transfer(action, run.name(), id, bytes, ""), base64),
                     Transfer.Progress.class,
                     Questions.deadline(run.flags(), action == Action.CANCEL ? 0 : PATIENCE_MILLIS));
         } catch (CallFailure e) {
@@ -105,7 +113,7 @@ final class SnapshotTransfer implements AutoCloseable {
     public void close() {
         if (isLeftOver) {
             try {
-                var _ = step(Action.CANCEL, 0, "");
+                var _ = step(Action.CANCEL, 0, ByteString.EMPTY);
             } catch (CallFailure _) {
                 // The member ends an idle transfer by itself.
             }

@@ -62,8 +62,11 @@ public final class InsightCalls {
         call.respond(EncodedResponse.withoutHeader(ResponseBody.of(encode(document))));
     }
 
+    /** Returns a {@code StringValue} as it is. */
     public static StringValue encode(Object document) {
-        return StringValue.of(new Gson().toJson(document));
+        return document instanceof StringValue encoded
+                ? encoded
+                : StringValue.of(new Gson().toJson(document));
     }
 
     /**
