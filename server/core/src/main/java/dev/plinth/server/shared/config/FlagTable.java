@@ -412,7 +412,7 @@ public final class FlagTable {
                 "snapshot-send-rate",
                 AUTO,
                 "Bytes per second for sending a snapshot to a follower; 0 means no limit."
-                        + " auto starts at 32 MiB, and goes faster until the mean time of a write grows.");
+                        + " auto starts at 32 MiB. The main store goes faster until writes slow down.");
         bool(
                 "enable-console",
                 "false",

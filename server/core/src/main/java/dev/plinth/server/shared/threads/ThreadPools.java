@@ -28,6 +28,15 @@ public final class ThreadPools {
         return ending("transfers", Executors.newCachedThreadPool(patient("transfer-")));
     }
 
+    /** The same for keyspaces, whose snapshots must give way to the calls of the others. */
+    public ExecutorService backgroundTransfers() {
+        ThreadFactory threads = named("transfer-");
+        return ending(
+                "transfers",
+                Executors.newCachedThreadPool(
+                        work -> threads.newThread(Scheduling.inBackground(work))));
+    }
+
     /**
      * Threads for bcrypt and signatures. Limited to half of the cores, to leave room for other work
      * during logins.

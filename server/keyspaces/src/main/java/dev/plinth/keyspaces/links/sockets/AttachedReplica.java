@@ -4,7 +4,6 @@ import dev.plinth.keyspaces.links.LinkedReplica;
 import dev.plinth.keyspaces.links.Links;
 import dev.plinth.keyspaces.replica.ReplicaNetwork;
 import dev.plinth.raft.Message;
-import dev.plinth.server.replication.consensus.CommitTimes;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.peer.NetworkMetrics;
@@ -32,22 +31,16 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /** One replica's transport, its snapshots, and the paths below its prefix. Any thread. */
 final class AttachedReplica
         implements ReplicaNetwork.Attachment, PeerRouter.Endpoint, LinkedReplica.Snapshots {
-    /**
-     * What the network needs of a replica.
-     *
-     * @param commits null if they have no say in the rate of its snapshots
-     */
+    /** What the network needs of a replica. */
     record Parts(
             PeerIdentity self,
             MessageReceiver receiver,
             SnapshotSource source,
             SnapshotSink sink,
-            @Nullable CommitTimes commits,
             NetworkMetrics metrics,
             Log log) {}
 
@@ -97,13 +90,17 @@ final class AttachedReplica
         PeerDialer dialer =
                 shared.dialer()
                         .under(KeyspacePaths.PREFIX + MemberIds.text(parts.self().clusterId()));
+        // The rate never rises, because a keyspace's own commits do not show what the others
+        // suffer.
+        SnapshotTransfers transfers =
+                new SnapshotTransfers(
+                        this::pin, shared.snapshotBytesPerSecond(), /* commits= */ null, threads);
         return new PeerSurroundings(
                 parts.self(),
                 dialer,
                 new PeerHttp(dialer),
                 parts.receiver(),
-                new SnapshotTransfers(
-                        this::pin, shared.snapshotBytesPerSecond(), parts.commits(), threads),
+                transfers,
                 parts.metrics(),
                 shared.clock(),
                 parts.log());

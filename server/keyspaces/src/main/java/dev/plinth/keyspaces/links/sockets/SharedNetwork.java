@@ -56,7 +56,6 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
             Links.Settings links, long snapshotBytesPerSecond, boolean isSnapshotRateFixed) {}
 
     private final KeyspacePaths paths;
-    private final boolean isSnapshotRateFixed;
     private final EventLoop loop;
     private final LinkHandshake handshake;
     private final Links links;
@@ -106,7 +105,6 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
             Log log) {
         this.paths = paths;
         this.log = log;
-        this.isSnapshotRateFixed = settings.isSnapshotRateFixed();
         this.loop = dialer.nextLoop();
         this.handshake = new LinkHandshake(self, members, dialer, loop, log);
         this.links =
@@ -121,14 +119,15 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
                                 new SecureRandom(),
                                 log));
         this.pools = new RunningParts(log);
-        Executor transfers = unlessStopped(new ThreadPools(pools, 1).transfers());
+        Executor transfers = unlessStopped(new ThreadPools(pools, 1).backgroundTransfers());
         this.shared =
                 new AttachedReplica.Shared(
                         links,
                         members,
                         dialer.sharingConnections(),
                         settings.snapshotBytesPerSecond(),
-                        new FewAtOnce(isSnapshotRateFixed ? 1 : SNAPSHOTS_MAX, transfers),
+                        new FewAtOnce(
+                                settings.isSnapshotRateFixed() ? 1 : SNAPSHOTS_MAX, transfers),
                         transfers,
                         clock);
         this.ticks =
@@ -178,7 +177,6 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
                         consensus.receiver(),
                         core.states(),
                         core.received(),
-                        isSnapshotRateFixed ? null : consensus.raftLoop().commitTimes(),
                         new NetworkMetrics(around.metrics()),
                         around.log()),
                 parts);

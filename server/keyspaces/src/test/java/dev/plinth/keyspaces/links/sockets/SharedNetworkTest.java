@@ -190,7 +190,6 @@ class SharedNetworkTest {
                                             this,
                                             this::pin,
                                             this,
-                                            null,
                                             new NetworkMetrics(new Metrics()),
                                             QUIET),
                                     own);
