@@ -19,7 +19,7 @@ public final class TrainingKeyspaces {
     private TrainingKeyspaces() {}
 
     /**
-     * Creates a keyspace, and uses it on each member.
+     * Creates a keyspace, uses it on each member, and restores it.
      *
      * @param endpoint of one member, without TLS
      * @param tlsEndpoints of all members, each on its own host
@@ -38,6 +38,7 @@ public final class TrainingKeyspaces {
                 }
             }
             var _ = operator.leaderships();
+            operator.restore(NAME, operator.save(NAME));
         }
     }
 }
