@@ -6,6 +6,8 @@ import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +19,12 @@ final class Chores {
     interface Work {
         void run() throws Exception;
     }
+
+    /**
+     * A replica applies its queued entries before it closes, and a tenant can make that slow. After
+     * this time, it goes on without the place that other keyspaces need for their files.
+     */
+    private static final long CLOSE_PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final long clusterId;
     private final Desk desk;
@@ -81,11 +89,21 @@ final class Chores {
     /** Also runs when the keeper stops. */
     void close(Work work) {
         isWorking = true;
-        desk.files()
-                .run(
-                        () -> desk.turns().blocking(asCallable(work)),
+        desk.files().run(() -> beginClosing(work), _ -> {}, _ -> {});
+    }
+
+    /** The result completes when the work gives up its place. */
+    private CompletionStage<Boolean> beginClosing(Work work) {
+        CompletionStage<Boolean> closed = desk.turns().blocking(asCallable(work));
+        desk.turns()
+                .then(
+                        closed,
                         _ -> worked(() -> {}),
                         failure -> worked(() -> log().error("cannot close a replica", failure)));
+        CompletableFuture<Boolean> left = new CompletableFuture<>();
+        var _ = closed.whenComplete((_, _) -> left.complete(true));
+        desk.turns().after(CLOSE_PATIENCE_NANOS, () -> left.complete(true));
+        return left;
     }
 
     private static Callable<Boolean> asCallable(Work work) {

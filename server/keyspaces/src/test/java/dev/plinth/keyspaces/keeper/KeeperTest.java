@@ -14,6 +14,7 @@ import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.keyspaces.replica.Replica;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -69,6 +70,24 @@ class KeeperTest {
         cluster.run(60);
         cluster.members.forEach(
                 each -> assertEquals(Long.MAX_VALUE, each.up().keeper.idleNanosMax()));
+    }
+
+    /** A replica closes only after its queued entries, which a tenant can make slow. */
+    @Test
+    void replicasThatTakeLongToCloseDoNotKeepAnotherFromStarting() {
+        List<Runnable> unfinished = new ArrayList<>();
+        List<Runnable> jobs = two.up().jobs;
+        for (long id : List.of(create("slow"), create("slower"))) {
+            var _ = one.control().delete(id, 3_600_000);
+            assertTrue(cluster.runUntil(() -> two.up().kept.replica(id) == null, 1));
+            assertEquals(1, jobs.size());
+            unfinished.add(jobs.removeFirst());
+        }
+
+        requireVoters(create("shop"), 1L, 2L, 3L);
+
+        jobs.addAll(unfinished);
+        await(two.up().keeper.stop());
     }
 
     @Test
