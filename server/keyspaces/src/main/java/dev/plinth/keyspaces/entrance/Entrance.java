@@ -34,9 +34,6 @@ import org.jspecify.annotations.Nullable;
  * cannot be opened. Any thread.
  */
 public final class Entrance implements AutoCloseable {
-    /** A rough price of an idle connection with TLS, which bounds their number by the heap. */
-    private static final int CONNECTION_BYTES = 32 << 10;
-
     private static final long RETRY_SECONDS = 1;
 
     private final LocalKeyspaces keyspaces;
@@ -63,13 +60,13 @@ public final class Entrance implements AutoCloseable {
         this.keyspaces = keyspaces;
         this.threads = member.services().threads();
         this.log = around.log();
-        long heapMax = Runtime.getRuntime().maxMemory() / CONNECTION_BYTES;
+        MemoryPlan plan = MemoryPlan.ofProcess();
         reception =
                 new Reception(
                         keyspaces,
                         ownUrls(around.config()),
                         clients.connectionsMax(),
-                        (int) Math.min(heapMax, Integer.MAX_VALUE));
+                        plan.tenantConnectionsMax());
         metrics =
                 new KeyspaceMetrics(
                         keyspaces,
@@ -80,7 +77,7 @@ public final class Entrance implements AutoCloseable {
                 new Doorway(
                         reception,
                         clients,
-                        MemoryPlan.ofProcess().tenantConnectionBytes(),
+                        plan.tenantConnectionBytes(),
                         page -> isOpenToTenants(member) ? KeyspaceMetrics.withoutNames(page) : page,
                         why -> metrics.refused(why.label()),
                         () -> Instant.ofEpochMilli(around.clock().wallMillis()),

@@ -43,6 +43,12 @@ public record MemoryPlan(long heapBytes) {
      */
     private static final long HEAP_BYTES_PER_STREAM = 32 << 10;
 
+    /**
+     * The price of a connection: about 12 KiB for TLS, of which two thirds are native memory, the
+     * state of HTTP/2, and up to 8 KiB of data that nothing else counts.
+     */
+    static final long BYTES_PER_CONNECTION = 32 << 10;
+
     public static MemoryPlan ofProcess() {
         return new MemoryPlan(Runtime.getRuntime().maxMemory());
     }
@@ -107,6 +113,14 @@ public record MemoryPlan(long heapBytes) {
      */
     public long tenantConnectionBytes() {
         return Math.max(CONNECTION_BYTES_MIN, heapBytes / CONNECTION_HEAP_PARTS);
+    }
+
+    /**
+     * How many connections there may be besides the main store's. Their price comes from the same
+     * two places as {@link #tenantConnectionBytes}.
+     */
+    public int tenantConnectionsMax() {
+        return (int) Math.min(sparedBytes() / BYTES_PER_CONNECTION, Integer.MAX_VALUE);
     }
 
     /** For the open calls of all keyspaces. */

@@ -32,6 +32,15 @@ final class MemoryPlanTest {
                 .isLessThan(plan.sharedBytes() / 2);
     }
 
+    @ParameterizedTest
+    @CsvSource({"88, 1024", "244, 1024", "1012, 4048"})
+    void connectionsOfKeyspacesCostNoMoreThanTheSparedPart(long heapMiB, int connections) {
+        MemoryPlan plan = new MemoryPlan(heapMiB << 20);
+        assertThat(plan.tenantConnectionsMax() * MemoryPlan.BYTES_PER_CONNECTION)
+                .isLessThanOrEqualTo(plan.sparedBytes());
+        assertThat(plan.tenantConnectionsMax()).isEqualTo(connections);
+    }
+
     @Test
     void heapThatCannotFillLeavesRoomForTheIndex() {
         assertThat(new MemoryPlan(8L << 30).indexBytes(4L << 30) >> 20).isEqualTo(960);
