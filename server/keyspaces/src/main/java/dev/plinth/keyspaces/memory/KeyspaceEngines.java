@@ -10,6 +10,7 @@ import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.memory.MemoryPlan;
 import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import dev.plinth.server.shared.memory.Overdrafts;
 import dev.plinth.server.state.storage.BackendSlot;
 import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.server.state.storage.WalEntryLog;
@@ -49,6 +50,9 @@ public final class KeyspaceEngines implements ReplicaEngines {
      */
     private static final int SPILL_BYTES = 2 << 20;
 
+    /** Watch messages may exceed the budgets of all keyspaces by such a part of their total. */
+    private static final int OVERDRAFT_PARTS = 4;
+
     /** The least that is worth guaranteeing: two calls at once, and about 2,000 keys. */
     private static final Map<Kind, Long> LEAST_BYTES =
             Map.of(Kind.CALLS, 14L << 10, Kind.INDEX, 128L << 10);
@@ -66,6 +70,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
 
     private final EngineOptions options;
     private final Map<Kind, MemoryDivision> divisions = new EnumMap<>(Kind.class);
+    private final Overdrafts overdrafts;
     private final DiskReserve disk;
     private final MemoryShare mainMemory;
 
@@ -107,6 +112,10 @@ public final class KeyspaceEngines implements ReplicaEngines {
                             totalBytes(kind),
                             task -> reclaim(by -> by.inASecond(task))));
         }
+        overdrafts =
+                new Overdrafts(
+                        totalBytes(Kind.REQUESTS) / OVERDRAFT_PARTS,
+                        task -> reclaim(by -> by.inASecond(task)));
         disk = new DiskReserve(main.disk(), main.dir().root(), main.clock(), main.log());
         logDisk =
                 main.config().identity().walDir() == null
@@ -158,12 +167,16 @@ public final class KeyspaceEngines implements ReplicaEngines {
         long clusterId = engine.membership().clusterId();
         divisions.forEach(
                 (kind, division) -> division.add(share.of(kind), loan(kind, share, clusterId)));
+        Overdrafts.Account account =
+                overdrafts.open(() -> reclaim(by -> by.disconnect(clusterId, Kind.SHARED)));
+        share.limitOverdrafts(account);
         disk.add(sizeBytes);
         BooleanSupplier logMayGrow = joinLogs(engine, parts);
         share.limitDisk(() -> disk.mayGrow(sizeBytes) && logMayGrow.getAsBoolean());
         parts.onClose(
                 "share of the memory",
                 () -> {
+                    account.close();
                     disk.remove(sizeBytes);
                     divisions.forEach((kind, division) -> division.remove(share.of(kind)));
                 });

@@ -1,5 +1,6 @@
 package dev.plinth.keyspaces.replica;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -10,6 +11,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import dev.plinth.server.shared.memory.Overdrafts;
 import dev.plinth.walio.io.LinuxDisk;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -28,6 +30,28 @@ class UnreadBacklogTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
 
     @TempDir Path folder;
+
+    @Test
+    void theyShareTheirOverdraftsAndOneThatStopsRepaysItsOwn() throws Exception {
+        try (TestHost host =
+                new TestHost(new LinuxDisk(), folder.resolve("data"), new ConcurrentHashMap<>())) {
+            List<Replica> replicas = new ArrayList<>();
+            List<Overdrafts.Account> accounts = new ArrayList<>();
+            for (int id = 1; id <= 2; id++) {
+                Keyspace keyspace = TestHost.keyspace("k" + id, id, 0, 0);
+                host.replicas.found(keyspace, 1, null);
+                Replica replica = host.open(keyspace).announced().replica();
+                replicas.add(replica);
+                accounts.add(requireNonNull(replica.services().memory().share().overdrafts()));
+            }
+            Runnable waiter = () -> {};
+
+            assertThat(accounts.getFirst().tryBorrow(BUDGET_BYTES / 6, waiter)).isNotNull();
+            assertThat(accounts.getLast().tryBorrow(BUDGET_BYTES / 6, waiter)).isNull();
+            replicas.getFirst().close();
+            assertThat(accounts.getLast().tryBorrow(BUDGET_BYTES / 6, waiter)).isNotNull();
+        }
+    }
 
     @Test
     void togetherTheyStayWithinTheBudgetAndServeSmallCalls() throws Exception {

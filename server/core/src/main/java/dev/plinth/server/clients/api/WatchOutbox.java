@@ -7,6 +7,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.UnreadEvents;
+import dev.plinth.server.clients.call.UnreadEvents.Permit;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.WatchPart;
@@ -82,7 +83,13 @@ final class WatchOutbox {
     /**
      * @param bytes what is charged for them in the queue
      */
-    record Events(long watchId, Delivery delivery, WatchEvents events, long revision, long bytes)
+    record Events(
+            long watchId,
+            Delivery delivery,
+            WatchEvents events,
+            long revision,
+            long bytes,
+            Permit permit)
             implements Message {}
 
     /** The next part of events with long previous pairs. Always the first in the queue. */
@@ -227,18 +234,21 @@ final class WatchOutbox {
             }
             // A stream that can send may exceed the quarter, so that it makes progress. A
             // stalled one must not: events from history are copies, and each stream would hold one.
-            if (eventCount == 0 && call.isReady() && unread.hasReserve(bytes)) {
+            Permit permit = eventCount == 0 && call.isReady() ? unread.tryReserve(bytes) : null;
+            if (permit != null) {
                 memory.chargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES);
             } else if (eventCount >= EVENTS_MAX
                     || (eventCount > 0 && eventBytes + bytes > EVENT_BYTES_MAX)
                     || !memory.tryChargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES)) {
                 refused = true;
                 return false;
+            } else {
+                permit = Permit.WITHOUT_LOAN;
             }
             eventCount++;
             eventBytes += bytes;
             unread.queued(bytes);
-            messages.add(new Events(watchId, how, events, revision, bytes));
+            messages.add(new Events(watchId, how, events, revision, bytes, permit));
             return true;
         }
     }
@@ -281,7 +291,7 @@ final class WatchOutbox {
             if ((message instanceof Rest rest ? rest.of() : message) instanceof Events of) {
                 events++;
                 bytes += of.bytes();
-                unread.dequeued(of.bytes());
+                unread.dequeued(of.bytes(), of.permit());
             }
         }
         sent(events, bytes);
@@ -428,7 +438,7 @@ final class WatchOutbox {
             }
         } finally {
             if (!isPutBack) {
-                unread.dequeued(message.bytes());
+                unread.dequeued(message.bytes(), message.permit());
                 sent(1, message.bytes());
             }
         }

@@ -128,7 +128,8 @@ final class WatchSender {
         if (message.delivery().previousPairs) {
             // The events keep that much alive anyway, and all streams share it.
             long added = UnreadEvents.PREVIOUS_RATIO_MAX * events.encodedBytes();
-            int addedMax = Math.clamp(added, UNMEASURED_BYTES, UNMEASURED_BYTES_MAX);
+            int usualMax = Math.clamp(added, UNMEASURED_BYTES, UNMEASURED_BYTES_MAX);
+            int addedMax = unreadEvents.addedBytesMax(events, usualMax);
             List<byte[]> encoded = events.encodedWithPrevious(store, addedMax);
             if (encoded == null) {
                 return partOf(message, 0);

@@ -404,9 +404,14 @@ public final class MemoryBudget {
         return true;
     }
 
+    /** Whether so much more backlog would stay within what responses leave of the whole budget. */
+    public boolean fitsBacklog(long bytes) {
+        return !isBounded() || backlog.get() + bytes <= largestBytes() - outgoing.takenBytes();
+    }
+
     /**
-     * The same for what a client needs to make progress. Other requests lose no more than the
-     * quarter to it, since an event that a thousand streams share is charged a thousand times.
+     * Charges what a client needs to make progress. Other requests lose no more than the quarter to
+     * it, since an event that a thousand streams share is charged a thousand times.
      */
     public void chargeBacklog(Use use, long bytes) {
         if (isBounded()) {

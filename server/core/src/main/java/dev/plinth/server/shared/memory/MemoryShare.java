@@ -4,6 +4,7 @@ import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** One store's allowances for the parts of the {@link MemoryPlan}. Any thread. */
 public final class MemoryShare {
@@ -33,6 +34,7 @@ public final class MemoryShare {
 
     private final Map<Kind, Allowance> allowances = new EnumMap<>(Kind.class);
     private volatile BooleanSupplier mayGrow = () -> true;
+    private volatile Overdrafts.@Nullable Account overdrafts;
 
     public MemoryShare() {
         for (Kind kind : Kind.values()) {
@@ -47,6 +49,16 @@ public final class MemoryShare {
     /** Notes what the store has given back without saying so. Call this regularly. */
     public void refresh() {
         allowances.values().forEach(Allowance::refresh);
+    }
+
+    /** Sets where a keyspace borrows for watch messages that exceed its budget. */
+    public void limitOverdrafts(Overdrafts.Account account) {
+        overdrafts = account;
+    }
+
+    /** Null if they have no limit. */
+    public Overdrafts.@Nullable Account overdrafts() {
+        return overdrafts;
     }
 
     /** Sets what decides {@link #mayGrowOnDisk}. It is asked for each put. */

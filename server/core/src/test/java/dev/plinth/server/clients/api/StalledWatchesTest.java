@@ -74,13 +74,14 @@ final class StalledWatchesTest {
     private FakeCall watch(int valueBytes, Client client) {
         ByteString key = ByteString.copyFromUtf8("k" + calls.size());
         around.put(key.toByteArray(), valueBytes);
+        return watch(WatchCreateRequest.newBuilder().setKey(key), valueBytes, client);
+    }
+
+    private FakeCall watch(WatchCreateRequest.Builder create, int valueBytes, Client client) {
         FakeCall call = new FakeCall(WatchGrpc.getWatchMethod(), Headers.NONE, client);
         calls.add(call);
         call.receiver = response -> call.isReady = response.size() < valueBytes;
-        WatchCreateRequest.Builder create =
-                WatchCreateRequest.newBuilder()
-                        .setKey(key)
-                        .setStartRevision(around.store.currentRevision());
+        create.setStartRevision(around.store.currentRevision());
         call.start(
                 handler, WatchRequest.newBuilder().setCreateRequest(create).build().toByteArray());
         around.serveWatches(pool);
@@ -121,12 +122,15 @@ final class StalledWatchesTest {
     private void readAll() {
         while (!stalled().isEmpty()) {
             assertThat(stalled().size() * VALUE_BYTES).isLessThan(BUDGET_BYTES);
-            FakeCall call = stalled().getFirst();
-            call.isReady = true;
-            call.listener.ready();
-            around.serveWatches(pool);
+            read(stalled().getFirst());
         }
         assertThat(calls).allMatch(call -> call.sent == 2);
+    }
+
+    private void read(FakeCall call) {
+        call.isReady = true;
+        call.listener.ready();
+        around.serveWatches(pool);
     }
 
     @Test
@@ -138,6 +142,28 @@ final class StalledWatchesTest {
         first.forEach(FakeCall::cancel);
         around.serveWatches(pool);
         assertThat(stalled().size()).isEqualTo(first.size());
+    }
+
+    @Test
+    void shortEventsWithLongPreviousValuesWaitWhenTheBudgetIsFull() {
+        becomeKeyspace();
+        int previousBytes = 60_000;
+        for (int i = 0; i < 3 * BUDGET_BYTES / previousBytes; i++) {
+            ByteString key = ByteString.copyFromUtf8("k" + i);
+            around.put(key.toByteArray(), previousBytes);
+            around.put(key.toByteArray(), 1);
+            var _ =
+                    watch(
+                            WatchCreateRequest.newBuilder().setKey(key).setPrevKv(true),
+                            previousBytes,
+                            Client.local(FakeCall.ORIGIN, null));
+        }
+        // Responses keep a part of the budget, whatever the backlog holds.
+        assertThat(stalled().size() * previousBytes).isLessThan(BUDGET_BYTES * 3 / 2);
+        while (!stalled().isEmpty()) {
+            read(stalled().getFirst());
+        }
+        assertThat(calls).allMatch(call -> call.sent == 2);
     }
 
     @Test
