@@ -16,12 +16,14 @@ final class Upload implements Transfers.Open {
     private final DiskFile file;
     private final SnapshotDigest digest;
     private final long totalBytes;
+    private volatile long missingBytes;
     private boolean isVerified;
     private boolean isClosed;
 
     Upload(Disk disk, Path path, long totalBytes) throws IOException {
         this.disk = disk;
         this.totalBytes = totalBytes;
+        this.missingBytes = totalBytes;
         this.digest = new SnapshotDigest(totalBytes);
         this.file = disk.open(path, MODE, OpenFlag.WRITE, OpenFlag.CREATE, OpenFlag.EXCLUSIVE);
     }
@@ -35,8 +37,9 @@ final class Upload implements Transfers.Open {
         return totalBytes;
     }
 
-    synchronized long missingBytes() {
-        return digest.missingBytes();
+    /** Does not wait for a write, which may sync and pause. */
+    long missingBytes() {
+        return missingBytes;
     }
 
     /** Whether it is complete, and has its checksum. */
@@ -57,6 +60,7 @@ final class Upload implements Transfers.Open {
             file.pwrite(arena.allocateFrom(ValueLayout.JAVA_BYTE, piece), offset);
         }
         digest.add(piece);
+        missingBytes = digest.missingBytes();
         isVerified = missingBytes() == 0 && digest.matches();
         if (missingBytes() == 0 && !isVerified) {
             throw new IOException("the snapshot is damaged: its content does not have its SHA-256");

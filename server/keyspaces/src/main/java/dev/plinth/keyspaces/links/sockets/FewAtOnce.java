@@ -3,6 +3,7 @@ package dev.plinth.keyspaces.links.sockets;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
 
 /** Runs tasks in the order of their arrival, and only some at a time. Any thread. */
 final class FewAtOnce implements Executor {
@@ -29,25 +30,31 @@ final class FewAtOnce implements Executor {
         start(task);
     }
 
-    private void start(Runnable task) {
+    /** The thread goes on with the next task. A new one would inherit its low priority. */
+    private void start(Runnable first) {
         threads.execute(() -> {
+            Runnable next = first;
             try {
-                task.run();
+                do {
+                    try {
+                        next.run();
+                    } finally {
+                        next = poll();
+                    }
+                } while (next != null && !Thread.currentThread().isInterrupted());
             } finally {
-                startNext();
+                if (next != null) {
+                    start(next);
+                }
             }
         });
     }
 
-    private void startNext() {
-        Runnable next;
-        synchronized (this) {
-            next = waiting.poll();
-            if (next == null) {
-                free++;
-                return;
-            }
+    private synchronized @Nullable Runnable poll() {
+        Runnable next = waiting.poll();
+        if (next == null) {
+            free++;
         }
-        start(next);
+        return next;
     }
 }
