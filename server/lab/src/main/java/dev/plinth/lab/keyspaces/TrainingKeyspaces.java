@@ -38,7 +38,18 @@ public final class TrainingKeyspaces {
                 }
             }
             var _ = operator.leaderships();
+            restore(operator);
+        }
+    }
+
+    private static void restore(Operator operator) throws IOException {
+        try {
             operator.restore(NAME, operator.save(NAME));
+        } catch (IOException e) {
+            // A container's disk may be too small for the reserve. The cache is useful all the same.
+            if (!String.valueOf(e.getMessage()).contains("must stay free")) {
+                throw e;
+            }
         }
     }
 }
