@@ -189,8 +189,10 @@ final class Window {
             // The throughput tells the right size even if the last change has had no effect yet.
             next = Math.clamp(inTarget, cost / 2.0, (double) cost);
         } else if (hasHeldBack) {
+            // A window that only bursts fill must not grow until a whole burst fits into it.
+            double wider = Math.clamp(2 * inTarget, (double) cost, cost * Math.min(2, spare));
             // During a pause, only a few calls that have passed it are done.
-            next = isStrict && doneCost < cost / 2 ? cost : cost * Math.min(2, spare);
+            next = isStrict && doneCost < cost / 2 ? cost : wider;
         } else {
             next = Math.max(inTarget, (double) Math.max(cost, Math.min(2 * cost, COST_FIRST)));
         }

@@ -80,6 +80,28 @@ final class FairShareTest {
     }
 
     @Test
+    void aWindowThatOnlyBurstsFillDoesNotGrow() {
+        Window window = new Window(2, 0);
+        long first = window.cost();
+        Ticket ticket = new IdleTicket();
+        ticket.cost = first / 2;
+        for (long now = 20 * MILLI; now < SECOND; now += 20 * MILLI) {
+            window.heldBack();
+            ticket.sinceNanos = now - MILLI;
+            window.done(ticket, /* hasWaiters= */ false, now);
+        }
+        assertThat(window.cost()).isEqualTo(first);
+    }
+
+    private static final class IdleTicket extends Ticket {
+        @Override
+        protected void started() {}
+
+        @Override
+        protected void dropped(boolean isLate) {}
+    }
+
+    @Test
     void firstCallOfANewcomerIsQuickBesideLargeWrites() {
         var _ = hog(main, "", LARGE, 1, 64);
         member.run(3 * SECOND);
