@@ -279,6 +279,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
         forgetRequest();
     }
 
+    /** Keeps the request, because the queue of proposals may still have this call. */
     @Override
     public void failed(RefusedException reason) {
         proposalEnded();
