@@ -23,6 +23,9 @@ abstract sealed class SendQueue permits ServerStream {
 
     static final int ROOMY_STREAMS_MAX = 256;
 
+    /** The same after {@link #keepShort}. */
+    static final int SHORT_READY_BYTES = 1 << 10;
+
     /** What is left to do after {@link #drain}. */
     enum Rest {
         NOTHING,
@@ -75,7 +78,10 @@ abstract sealed class SendQueue permits ServerStream {
     /** Ends a response that has no trailers. */
     private static final class End extends Part {}
 
-    private final int readyBytes;
+    /** Changes only together with {@link #bytes}, and before it, so that readers see it. */
+    private int readyBytes;
+
+    private boolean isKeptShort;
     private @Nullable Part first;
     private @Nullable Part last;
 
@@ -109,6 +115,16 @@ abstract sealed class SendQueue permits ServerStream {
     /** Whether only little of the response waits to be sent. */
     public final boolean isReady() {
         return bytes < readyBytes;
+    }
+
+    /**
+     * From now on, the queue is ready only while it takes next to no memory. Once it was full, it
+     * must become empty, because the last byte of a part keeps all of that part.
+     */
+    public final synchronized void keepShort() {
+        isKeptShort = true;
+        readyBytes = SHORT_READY_BYTES;
+        count(0);
     }
 
     final long waitingBytes() {
@@ -208,6 +224,9 @@ abstract sealed class SendQueue permits ServerStream {
 
     private void count(int more) {
         long sum = bytes + more;
+        if (isKeptShort) {
+            readyBytes = sum < readyBytes ? SHORT_READY_BYTES : 1;
+        }
         bytes = sum;
         wasFull |= sum >= readyBytes;
     }

@@ -131,6 +131,14 @@ public abstract class Call {
     /** Whether the client has taken most of the messages so far. */
     public abstract boolean isReady();
 
+    /**
+     * From now on, {@link #isReady} only holds while the unsent messages take next to no memory.
+     * For a caller that must account for the rest. Returns false if this kind of call cannot do so.
+     */
+    public boolean keepQueueShort() {
+        return false;
+    }
+
     /** Whether the call has ended in another way than by {@link #close}. */
     public abstract boolean isCancelled();
 

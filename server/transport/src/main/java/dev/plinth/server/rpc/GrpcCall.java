@@ -220,6 +220,12 @@ final class GrpcCall extends IncomingCall {
     }
 
     @Override
+    public boolean keepQueueShort() {
+        stream.keepShort();
+        return true;
+    }
+
+    @Override
     public boolean isCancelled() {
         return isCancelled;
     }

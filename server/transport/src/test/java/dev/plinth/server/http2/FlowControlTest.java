@@ -115,6 +115,23 @@ final class FlowControlTest extends OpenConnection {
     }
 
     @Test
+    void shortQueueThatWasFullIsReadyOnlyWhenItIsEmpty() {
+        client.initialWindow(0);
+        Request request = open(1);
+        request.stream.keepShort();
+        request.send(bytes(SendQueue.SHORT_READY_BYTES - 1));
+        assertThat(request.stream.isReady()).isTrue();
+        request.send(bytes(1));
+        client.window(1, SendQueue.SHORT_READY_BYTES - 1).exchange();
+        assertThat(request.stream.isReady()).isFalse();
+        assertThat(request.events).isEmpty();
+        client.window(1, 1).exchange();
+        assertThat(request.events).containsExactly("ready");
+        request.send(bytes(1));
+        assertThat(request.stream.isReady()).isTrue();
+    }
+
+    @Test
     void streamsOfACrowdedConnectionBufferLess() {
         for (int i = 0; i < 256; i++) {
             client.headers(2 * i + 1, post(), false);

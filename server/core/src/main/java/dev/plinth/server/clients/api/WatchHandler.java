@@ -417,7 +417,8 @@ final class WatchHandler implements Call.Handler {
 
         @Override
         public boolean progress(long watchId, long revision) {
-            if (!outbox.hasRoom()) {
+            boolean isAsked = watchId == WatchStream.ALL_WATCHERS;
+            if (!(isAsked ? outbox.hasRoom() : outbox.hasRoomUnasked())) {
                 return false;
             }
             outbox.progress(revision, WatchResponse.newBuilder().setWatchId(watchId).build());

@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * There, the streams take turns.
  *
  * <p>{@link WatchSender} builds the responses with events. In a keyspace, {@link UnreadEvents}
- * limits the long ones.
+ * limits what the client has not read.
  *
  * <p>Any thread may add messages; nothing here blocks.
  */
@@ -193,6 +193,10 @@ final class WatchOutbox {
     private void add(WatchSendTimes.Kind kind, long revision, WatchResponse body) {
         EncodedResponse encoded = sender.encode(revision, ResponseBody.of(body));
         synchronized (messages) {
+            if (isDiscarded) {
+                return;
+            }
+            unread.responseQueued(encoded.size());
             messages.add(new Response(encoded, kind));
             responseCount++;
         }
@@ -201,12 +205,16 @@ final class WatchOutbox {
     /** Reads the client's next request, now or when the client has received enough responses. */
     void readNextRequest() {
         synchronized (messages) {
-            if (responseCount >= RESPONSES_MAX) {
+            if (!hasRoomForResponse()) {
                 isRequestOwed = true;
                 return;
             }
         }
         call.request(1);
+    }
+
+    private boolean hasRoomForResponse() {
+        return responseCount < RESPONSES_MAX && unread.fitsResponse(responseCount);
     }
 
     private void responseSent() {
@@ -234,7 +242,8 @@ final class WatchOutbox {
             }
             // A stream that can send may exceed the quarter, so that it makes progress. A
             // stalled one must not: events from history are copies, and each stream would hold one.
-            Permit permit = eventCount == 0 && call.isReady() ? unread.tryReserve(bytes) : null;
+            boolean canSend = eventCount == 0 && call.isReady();
+            Permit permit = canSend ? unread.tryReserve(bytes, how.previousPairs) : null;
             if (permit != null) {
                 memory.chargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES);
             } else if (eventCount >= EVENTS_MAX
@@ -258,6 +267,13 @@ final class WatchOutbox {
             return eventCount < EVENTS_MAX
                     && eventBytes < EVENT_BYTES_MAX
                     && responseCount < RESPONSES_MAX;
+        }
+    }
+
+    /** The same for a notification that no request has asked for. */
+    boolean hasRoomUnasked() {
+        synchronized (messages) {
+            return hasRoom() && hasRoomForResponse();
         }
     }
 
@@ -292,6 +308,8 @@ final class WatchOutbox {
                 events++;
                 bytes += of.bytes();
                 unread.dequeued(of.bytes(), of.permit());
+            } else if (message instanceof Response response) {
+                unread.responseDequeued(response.encoded().size());
             }
         }
         sent(events, bytes);
@@ -315,7 +333,7 @@ final class WatchOutbox {
         long bytes;
         synchronized (messages) {
             long waiting = Math.min(eventBytes + (long) eventCount * MESSAGE_BYTES, TURN_BYTES_MAX);
-            boolean sendsEvents = eventCount > 0 && call.isReady() && !sender.isWaiting();
+            boolean sendsEvents = eventCount > 0 && sender.hasRoom() && !sender.isWaiting();
             bytes = sendsEvents ? Math.max(waiting, cost(messages.peek())) : 0;
         }
         // More may come before the task starts.
@@ -387,7 +405,10 @@ final class WatchOutbox {
             long begun = times.now();
             switch (next) {
                 case Response(EncodedResponse encoded, WatchSendTimes.Kind kind) -> {
+                    int size = encoded.size();
+                    unread.responseDequeued(size);
                     call.sendMessage(encoded);
+                    unread.sent(call, size);
                     times.sent(kind, 0, begun);
                     responseSent();
                 }

@@ -106,7 +106,12 @@ final class WatchSender {
     }
 
     boolean canSend() {
-        return !isPartSent && !isWaiting() && call.isReady();
+        return !isPartSent && !isWaiting() && hasRoom();
+    }
+
+    /** Whether the call takes another message. Any thread. */
+    boolean hasRoom() {
+        return call.isReady() || unreadEvents.maySendAhead();
     }
 
     /** Whether the next part waits for its connection or for memory. Any thread. */
@@ -139,9 +144,7 @@ final class WatchSender {
             whole = WatchBody.of(message.watchId(), events);
         }
         sendWhole(message, whole);
-        if (unreadEvents.isLimited(whole.size()) && !call.isReady()) {
-            unreadEvents.stalled(whole.size());
-        }
+        unreadEvents.sent(call, whole.size());
         times.sent(WatchSendTimes.Kind.EVENTS, events.size(), begun);
         return null;
     }

@@ -74,6 +74,10 @@ public final class ChargedCall implements Call.Listener {
             return new SpareCall(call, handler, vital, memory.spareRoom(), refusal).start(bytes);
         }
         if (passes(refusal)) {
+            if (isRenewal || isContender) {
+                // Their charge has no room for responses that the client does not read.
+                var _ = call.keepQueueShort();
+            }
             try {
                 inner = handler.start(call);
             } catch (RuntimeException | Error fault) {

@@ -17,14 +17,29 @@ import org.jspecify.annotations.Nullable;
  * shared heap. Such a message stays charged until the client has read it. Beyond the quarter for
  * backlog, it is only accepted while the budget has a reserve and its connection holds little. So a
  * frozen client leaves the reserve to others. Beyond the whole budget, it also needs a loan from
- * the process's {@link Overdrafts}. Thread-safe; short messages cost nothing.
+ * the process's {@link Overdrafts}.
+ *
+ * <p>Short messages also stay charged once the call's queue holds more than a trifle, but they only
+ * wait when the whole budget is full. Thread-safe; tiny messages that are read cost nothing.
  */
 public final class UnreadEvents {
     /** How many times the size of events their previous pairs may add to a plain message. */
     public static final int PREVIOUS_RATIO_MAX = 2;
 
     /** Up to this size, a stream that can send gets events whatever the others hold. */
+    private static final int TINY_BYTES_MAX = 1 << 10;
+
+    /** Up to this size, events need no reserve, and do not count for their connection. */
     private static final int SHORT_BYTES_MAX = 16 << 10;
+
+    /** While the budget has room, so much may be sent ahead, so that messages share a write. */
+    private static final int AHEAD_BYTES_MAX = 32 << 10;
+
+    /** The objects of a response that waits to be sent, without its bytes. */
+    private static final int RESPONSE_BYTES = 256;
+
+    /** So many of those may wait on a stream although the budget is full. */
+    private static final int TIGHT_RESPONSES_MAX = 4;
 
     private static final int CONNECTION_BUDGET_PARTS = 8;
 
@@ -71,13 +86,17 @@ public final class UnreadEvents {
 
     private final MemoryBudget memory;
     private final boolean isTenant;
+    private final boolean hasShortQueue;
     private final OfConnection connection;
     private final Runnable retry;
 
-    /** What is charged for a message that is sent, but not read. */
+    /** What is charged for messages that are sent, but not read. */
     private final AtomicLong stalledBytes = new AtomicLong();
 
-    /** The loan for that message, if it has one. */
+    /** How much of that counts for the connection. */
+    private final AtomicLong stalledLongBytes = new AtomicLong();
+
+    /** The loan for the first of them, if it has one. */
     private final AtomicReference<Overdrafts.@Nullable Loan> stalledLoan = new AtomicReference<>();
 
     private volatile boolean isClosed;
@@ -91,11 +110,11 @@ public final class UnreadEvents {
         this.connection = responses == null ? new OfConnection() : responses.events;
         this.memory = memory;
         this.isTenant = isTenant && memory.isBounded();
+        this.hasShortQueue = this.isTenant && call.keepQueueShort();
         this.retry = retry;
     }
 
-    /** Whether a message of this size counts here. */
-    public boolean isLimited(long bytes) {
+    private boolean isLimited(long bytes) {
         return isTenant && bytes > SHORT_BYTES_MAX;
     }
 
@@ -113,14 +132,21 @@ public final class UnreadEvents {
      * Returns null if events with this charge may not exceed the quarter now. Otherwise the caller
      * must queue them.
      */
-    public @Nullable Permit tryReserve(long bytes) {
-        if (!isLimited(bytes)) {
+    public @Nullable Permit tryReserve(long bytes, boolean previousPairs) {
+        if (!isTenant || bytes <= TINY_BYTES_MAX) {
             return Permit.WITHOUT_LOAN;
+        }
+        if (!isLimited(bytes)) {
+            return fitOrBorrow(previousPairs ? bytes + tightAddedBytes(bytes) : bytes);
         }
         if (!connection.isWithin(memory.largestBytes() / CONNECTION_BUDGET_PARTS, retry)
                 || !memory.hasBacklogReserve(retry)) {
             return null;
         }
+        return fitOrBorrow(bytes);
+    }
+
+    private @Nullable Permit fitOrBorrow(long bytes) {
         Overdrafts.Account overdrafts = memory.share().overdrafts();
         if (overdrafts == null || memory.fitsBacklog(bytes)) {
             return Permit.WITHOUT_LOAN;
@@ -130,14 +156,38 @@ public final class UnreadEvents {
     }
 
     /**
-     * How much previous pairs may add to events without waiting for memory. Short events pass
-     * whatever the others hold, so they must stay short while the budget is full.
+     * How much previous pairs may add to events without waiting for memory. Short events need
+     * no reserve, so they must stay short while the budget is full.
      */
     public int addedBytesMax(WatchEvents events, int usualBytes) {
         long bytes = events.encodedBytes();
         return isTenant && !isLimited(bytes) && !memory.fitsBacklog(usualBytes)
-                ? (int) (SHORT_BYTES_MAX - bytes)
+                ? tightAddedBytes(bytes)
                 : usualBytes;
+    }
+
+    private static int tightAddedBytes(long bytes) {
+        long added = PREVIOUS_RATIO_MAX * Math.max(bytes, TINY_BYTES_MAX);
+        return (int) Math.min(added, SHORT_BYTES_MAX - bytes);
+    }
+
+    /** Charges a response without events until {@link #responseDequeued}. */
+    public void responseQueued(int size) {
+        if (isTenant) {
+            memory.chargeBacklog(Use.WATCHES, RESPONSE_BYTES + (long) size);
+        }
+    }
+
+    /** May wake other streams. */
+    public void responseDequeued(int size) {
+        if (isTenant) {
+            memory.releaseBacklog(Use.WATCHES, RESPONSE_BYTES + (long) size);
+        }
+    }
+
+    /** Whether the budget allows another response beside so many. */
+    public boolean fitsResponse(int waiting) {
+        return !isTenant || waiting < TIGHT_RESPONSES_MAX || memory.fitsBacklog(RESPONSE_BYTES);
     }
 
     /** Counts events for the connection. The caller charges the budget. */
@@ -167,10 +217,16 @@ public final class UnreadEvents {
         }
     }
 
-    /** Charges a long message until {@link #wasRead}. */
-    public void stalled(long bytes) {
+    /** Call this after sending a message. Charges it until {@link #wasRead}, if it has to wait. */
+    public void sent(Call call, long bytes) {
+        if (!isTenant || call.isReady()) {
+            return;
+        }
         memory.chargeBacklog(Use.WATCHES, bytes);
-        connection.add(bytes);
+        if (isLimited(bytes)) {
+            connection.add(bytes);
+            stalledLongBytes.addAndGet(bytes);
+        }
         stalledBytes.addAndGet(bytes);
         if (isClosed) {
             wasRead();
@@ -181,11 +237,19 @@ public final class UnreadEvents {
         return stalledBytes.get() > 0;
     }
 
+    /** Whether another message may follow those that wait, although the call is not ready. */
+    public boolean maySendAhead() {
+        long bytes = stalledBytes.get();
+        return hasShortQueue
+                && bytes > 0
+                && bytes < AHEAD_BYTES_MAX
+                && memory.fitsBacklog(AHEAD_BYTES_MAX);
+    }
+
     /** May wake other streams. */
     public void wasRead() {
-        long bytes = stalledBytes.getAndSet(0);
-        memory.releaseBacklog(Use.WATCHES, bytes);
-        connection.remove(bytes);
+        memory.releaseBacklog(Use.WATCHES, stalledBytes.getAndSet(0));
+        connection.remove(stalledLongBytes.getAndSet(0));
         replaceLoan(null);
     }
 

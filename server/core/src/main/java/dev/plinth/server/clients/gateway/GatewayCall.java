@@ -432,6 +432,10 @@ final class GatewayCall implements Exchange {
         body.release();
         if (!begun) {
             begun = true;
+            if (isKeyspace && manyResponses) {
+                // A message is only charged until the call is asked for the next one.
+                responder.keepQueueShort();
+            }
             responder.header("Grpc-Metadata-Content-Type", "application/grpc");
             responder.begin(HttpStatus.of(status.getCode()), JSON);
         }

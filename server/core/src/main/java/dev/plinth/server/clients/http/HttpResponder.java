@@ -39,6 +39,12 @@ public interface HttpResponder {
     /** False if the connection already has enough unsent data. */
     boolean isWritable();
 
+    /**
+     * From now on, {@link #isWritable} is false while this response alone keeps more than a trifle
+     * in memory that its connection does not count.
+     */
+    default void keepQueueShort() {}
+
     /** Call this when the exchange accepts more of the body again. */
     void readOn();
 

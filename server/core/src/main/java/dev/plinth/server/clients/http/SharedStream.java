@@ -300,6 +300,11 @@ final class SharedStream implements HttpResponder, StreamListener {
     }
 
     @Override
+    public void keepQueueShort() {
+        stream.keepShort();
+    }
+
+    @Override
     public @Nullable SocketAddress client() {
         return stream.channel().remoteAddress();
     }

@@ -78,7 +78,7 @@ import org.jspecify.annotations.Nullable;
  * cannot change.
  */
 @SuppressWarnings("NullAway") // the tests do not use what is missing
-final class ServiceSurroundings implements AutoCloseable {
+public final class ServiceSurroundings implements AutoCloseable {
     private static final int MAP_BYTES = 1 << 20;
 
     final FakeMember member = new FakeMember();
@@ -90,8 +90,8 @@ final class ServiceSurroundings implements AutoCloseable {
 
     final Path file;
     final Backend backend;
-    final KeyValueStore store;
-    final ServiceContext context;
+    public final KeyValueStore store;
+    public final ServiceContext context;
     final Callers callers;
     private final AuthApplier users;
     private @Nullable MethodTable methods;
@@ -100,7 +100,7 @@ final class ServiceSurroundings implements AutoCloseable {
      * @param folder for the store's file
      * @param threads runs everything that may take long
      */
-    ServiceSurroundings(Path folder, MemoryBudget memory, Executor threads) {
+    public ServiceSurroundings(Path folder, MemoryBudget memory, Executor threads) {
         this(folder, memory, threads, ServiceLimits.DEFAULT);
     }
 
@@ -189,19 +189,19 @@ final class ServiceSurroundings implements AutoCloseable {
     }
 
     /** Puts a value of zeros in a revision of its own. */
-    void put(byte[] key, int valueBytes) {
+    public void put(byte[] key, int valueBytes) {
         try (WriteView write = store.write()) {
             write.put(key, new byte[valueBytes], 0);
             write.end();
         }
     }
 
-    WatchHandler newWatchHandler() {
+    public WatchHandler newWatchHandler() {
         return new WatchHandler(context, new LeaderWatch(member, QuietLog.create()), callers);
     }
 
     /** Runs the watch hub and the tasks that wait for a thread, until neither has work left. */
-    void serveWatches(Queue<Runnable> pool) {
+    public void serveWatches(Queue<Runnable> pool) {
         while (store.watchHub().doWork(0) > 0 || !pool.isEmpty()) {
             while (!pool.isEmpty()) {
                 pool.remove().run();

@@ -1,4 +1,4 @@
-package dev.plinth.server.clients.api;
+package dev.plinth.server.clients.call;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,13 +8,11 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.mvcc.watch.SomeEvents;
 import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.server.clients.api.ServiceSurroundings;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.TenantMemory;
-import dev.plinth.server.clients.call.Client;
-import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.MemberState;
-import dev.plinth.server.clients.call.UnreadEvents;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.memory.MemoryShare;
 import java.net.InetAddress;
@@ -39,7 +37,7 @@ final class StalledWatchesTest {
     private final List<FakeCall> calls = new ArrayList<>();
     @TempDir private Path folder;
     private ServiceSurroundings around;
-    private WatchHandler handler;
+    private Call.Handler handler;
 
     @BeforeEach
     void start() {

@@ -1,4 +1,4 @@
-package dev.plinth.server.clients.api;
+package dev.plinth.server.clients.call;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -6,12 +6,11 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.server.clients.api.ServiceSurroundings;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.TenantMemory;
-import dev.plinth.server.clients.call.Client;
-import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.memory.Overdrafts;
 import java.io.IOException;
@@ -42,7 +41,7 @@ final class WatchOverdraftsTest {
     private final class Tenant {
         final MemoryBudget memory = new MemoryBudget(BUDGET_BYTES);
         final ServiceSurroundings around;
-        final WatchHandler handler;
+        final Call.Handler handler;
         final boolean reads;
         FakeCall call;
         int updates;
