@@ -46,7 +46,8 @@ public final class TrainingKeyspaces {
         try {
             operator.restore(NAME, operator.save(NAME));
         } catch (IOException e) {
-            // A container's disk may be too small for the reserve. The cache is useful all the same.
+            // A container's disk may be too small for the reserve. The cache is useful all the
+            // same.
             if (!String.valueOf(e.getMessage()).contains("must stay free")) {
                 throw e;
             }

@@ -156,8 +156,8 @@ public final class UnreadEvents {
     }
 
     /**
-     * How much previous pairs may add to events without waiting for memory. Short events need
-     * no reserve, so they must stay short while the budget is full.
+     * How much previous pairs may add to events without waiting for memory. Short events need no
+     * reserve, so they must stay short while the budget is full.
      */
     public int addedBytesMax(WatchEvents events, int usualBytes) {
         long bytes = events.encodedBytes();

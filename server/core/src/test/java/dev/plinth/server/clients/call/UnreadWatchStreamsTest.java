@@ -134,7 +134,8 @@ final class UnreadWatchStreamsTest {
 
     private List<WatchResponse> received(int stream) throws IOException {
         List<WatchResponse> all = new ArrayList<>();
-        for (ByteBuffer body = ByteBuffer.wrap(client.body(2 * stream + 1)); body.hasRemaining(); ) {
+        for (ByteBuffer body = ByteBuffer.wrap(client.body(2 * stream + 1));
+                body.hasRemaining(); ) {
             byte[] message = new byte[body.position(body.position() + 1).getInt()];
             body.get(message);
             all.add(WatchResponse.parseFrom(message));
