@@ -11,6 +11,7 @@ import dev.plinth.mvcc.watch.WatchStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -22,7 +23,8 @@ class LongRevisionTest {
     private static final long ALL_KEYS = 1;
     private static final long ONE_KEY = 2;
 
-    private final BuildTurn turn = new BuildTurn();
+    private final Semaphore rounds = new Semaphore(2);
+    private final BuildTurn turn = new BuildTurn(rounds);
     private final List<Tenant> tenants = new ArrayList<>();
 
     @TempDir Path dir;
@@ -99,6 +101,22 @@ class LongRevisionTest {
         second.serve(0);
         assertThat(second.sink.revisions(ALL_KEYS)).hasSize(KEYS + 1).isSorted().endsWith(2L, 3L);
         assertThat(second.hub.slowWatcherCount()).isZero();
+    }
+
+    @Test
+    void shortRevisionsAreReadWithAPermit() {
+        Tenant tenant = new Tenant(100);
+        List<Integer> free = new ArrayList<>();
+        tenant.sink.onEvents(count -> {
+            if (count < KEYS) {
+                free.add(rounds.availablePermits());
+            }
+        });
+
+        tenant.serve(0);
+
+        assertThat(free).containsExactly(1);
+        assertThat(rounds.availablePermits()).isEqualTo(2);
     }
 
     @Test

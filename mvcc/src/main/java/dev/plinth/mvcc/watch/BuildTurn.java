@@ -2,17 +2,20 @@ package dev.plinth.mvcc.watch;
 
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
+import java.util.concurrent.Semaphore;
+import java.util.function.IntSupplier;
 
 /**
  * Lets the hubs that share a heap build the events of long revisions one at a time, in the order in
  * which they ask. A hub has the turn only within one call of {@link WatchHub#doWork}, so no client
- * can prolong it. Any thread; nothing here waits.
+ * can prolong it. It also limits how many hubs read other history at a time. Any thread.
  */
 public final class BuildTurn {
     /** A hub that does not come for its turn may have been closed, so it loses its place. */
     static final long CLAIM_NANOS = 1_000_000_000L;
 
     private final SequencedSet<Runnable> waiters = new LinkedHashSet<>();
+    private final Semaphore rounds;
     private boolean isTaken;
 
     /** Whether the turn has been found free, while the first waiter was away. */
@@ -20,8 +23,30 @@ public final class BuildTurn {
 
     private long unclaimedSinceNanos;
 
-    /** Creates a turn that nobody has. */
-    public BuildTurn() {}
+    /** Creates a turn that nobody has. Any number of hubs may read short revisions. */
+    public BuildTurn() {
+        this(new Semaphore(Integer.MAX_VALUE));
+    }
+
+    /**
+     * Creates a turn that nobody has.
+     *
+     * @param rounds one permit for each hub that may read short revisions, a few MiB at a time. The
+     *     others block until one is free
+     */
+    public BuildTurn(Semaphore rounds) {
+        this.rounds = rounds;
+    }
+
+    /** Runs a round of short revisions once it has a permit. No round waits for a client. */
+    int inRound(IntSupplier round) {
+        rounds.acquireUninterruptibly();
+        try {
+            return round.getAsInt();
+        } finally {
+            rounds.release();
+        }
+    }
 
     /**
      * Takes the turn, or a place in the queue. The caller must then ask again from time to time.

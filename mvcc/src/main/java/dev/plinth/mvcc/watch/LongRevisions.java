@@ -54,6 +54,10 @@ final class LongRevisions {
         this.wakeUp = wakeUp;
     }
 
+    BuildTurn turn() {
+        return turn;
+    }
+
     boolean isEmpty() {
         return waits.isEmpty();
     }

@@ -414,9 +414,13 @@ public final class WatchHub {
         List<Watcher> round = new ArrayList<>();
         WatcherIndex wanted = new WatcherIndex();
         long from = choose(round, wanted);
-        if (round.isEmpty()) {
-            return 0;
-        }
+        return round.isEmpty()
+                ? 0
+                : longRevisions.turn().inRound(() -> readAndServe(round, wanted, from));
+    }
+
+    private int readAndServe(List<Watcher> round, WatcherIndex chosen, long from) {
+        WatcherIndex wanted = chosen;
         History.Slice slice = readIntact(from, wanted, commitBytesMax);
         while (slice == null) {
             if (!narrow(round, wanted, from)) {

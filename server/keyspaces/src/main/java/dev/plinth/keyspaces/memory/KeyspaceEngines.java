@@ -2,6 +2,7 @@ package dev.plinth.keyspaces.memory;
 
 import dev.plinth.keyspaces.memory.MemoryDivision.Loan;
 import dev.plinth.mvcc.backend.BackendOptions;
+import dev.plinth.mvcc.watch.BuildTurn;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.Surroundings;
@@ -21,6 +22,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.Semaphore;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -49,6 +51,9 @@ public final class KeyspaceEngines implements ReplicaEngines {
      * needs a scratch file.
      */
     private static final int SPILL_BYTES = 2 << 20;
+
+    /** Nothing is charged for the up to 5 MiB of history that a keyspace reads for watchers. */
+    private static final long HEAP_BYTES_PER_HISTORY_READ = 64 << 20;
 
     /** Watch messages may exceed the budgets of all keyspaces by such a part of their total. */
     private static final int OVERDRAFT_PARTS = 4;
@@ -101,7 +106,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
                                         .withAllocationStepBytes(GROWTH_BYTES)
                                         .withPopulate(false),
                                 withSmallBuffer(EngineOptions.SERVER.backend()))
-                        .withSpillBytes(SPILL_BYTES)
+                        .forSharedHeap(SPILL_BYTES, buildTurn())
                         .forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes);
         mainMemory = memory;
         for (Kind kind : Kind.values()) {
@@ -135,6 +140,11 @@ public final class KeyspaceEngines implements ReplicaEngines {
     private static WritePath writePathOf(OpenedMember main) {
         WriteAheadLog wal = main.wal();
         return wal == null ? WritePath.DIRECT_DSYNC : wal.writePath().path();
+    }
+
+    private static BuildTurn buildTurn() {
+        long reads = MemoryPlan.ofProcess().heapBytes() / HEAP_BYTES_PER_HISTORY_READ;
+        return new BuildTurn(new Semaphore(Math.clamp(reads, 1, Integer.MAX_VALUE), true));
     }
 
     @Override

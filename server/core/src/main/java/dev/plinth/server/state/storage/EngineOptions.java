@@ -75,9 +75,9 @@ public record EngineOptions(
                 buildTurn);
     }
 
-    /** The same with another {@link #spillBytes}. */
-    public EngineOptions withSpillBytes(int bytes) {
+    /** The same with other values for {@link #spillBytes} and {@link #buildTurn}. */
+    public EngineOptions forSharedHeap(int bytes, BuildTurn turn) {
         return new EngineOptions(
-                wal, database, backend, memoryBytes, exactSnapshotCountMax, bytes, buildTurn);
+                wal, database, backend, memoryBytes, exactSnapshotCountMax, bytes, turn);
     }
 }
