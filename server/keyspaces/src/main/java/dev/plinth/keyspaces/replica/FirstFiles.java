@@ -89,7 +89,9 @@ record FirstFiles(
             // cluster.
             Compaction.copy(gentle, copy, dir.database(), OPTIONS, TRANSACTION_BYTES);
         } catch (DatabaseException | IllegalArgumentException e) {
-            throw new StartException("the snapshot cannot be used: " + e.getMessage(), e);
+            // The operator does not know the copy.
+            String reason = String.valueOf(e.getMessage()).replace(copy + ": ", "");
+            throw new StartException("the snapshot cannot be used: " + reason, e);
         }
         disk.unlink(copy);
         RestoredMember.write(disk, clock, dir.snap(), dir.wal(), owner, founders, version, wal);

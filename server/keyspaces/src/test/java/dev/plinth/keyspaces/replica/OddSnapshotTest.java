@@ -55,7 +55,8 @@ class OddSnapshotTest {
             assertThatThrownBy(() ->
                             host.replicas.found(TestHost.keyspace("copy", 1, 0, 0), 1, database))
                     .isInstanceOf(StartException.class)
-                    .hasMessageContainingAll("the snapshot cannot be used", reason);
+                    .hasMessageContainingAll("the snapshot cannot be used", reason)
+                    .hasMessageNotContaining("db.tmp");
         }
         assertThat(folder.resolve("data/keyspaces")).isEmptyDirectory();
         Files.delete(database);

@@ -77,6 +77,12 @@ record Proposal(Invocation run, Members members, Members.Response<MemberReport> 
             if (e.status().getCode() == Status.Code.DEADLINE_EXCEEDED) {
                 throw late(change.keyspace());
             }
+            String reason = String.valueOf(e.status().getDescription());
+            if (e.status().getCode() == Status.Code.UNAVAILABLE && !reason.contains("no quorum")) {
+                throw ToolFailure.error(
+                        "lost %s during the change (%s), which may still take effect; see plinth ctl keyspace list"
+                                .formatted(maker.endpoint(), reason));
+            }
             throw e;
         }
     }

@@ -105,6 +105,11 @@ final class SnapshotTransfer implements AutoCloseable {
         } catch (CallFailure e) {
             // A member that has refused a step has ended the transfer.
             isLeftOver &= e.status().getCode() != Status.Code.UNKNOWN;
+            if (e.status().getCode() == Status.Code.UNAVAILABLE) {
+                throw CallFailure.local(
+                        "lost %s during the transfer (%s); nothing was changed, so repeat the command"
+                                .formatted(endpoint, e.status().getDescription()));
+            }
             throw e;
         }
     }

@@ -121,7 +121,7 @@ public final class PreparedSnapshot implements AutoCloseable {
                         url.replaceFirst("(?s)/*(\\?.*)?$", "").endsWith("/keyspaces/" + keyspace);
                 replay(url, isOwn ? id : "", database);
             } else {
-                SnapshotCopy.copy(context.path(from), database, skipsCheck, context.console());
+                copy(database, skipsCheck);
                 CopiedChecksums.require(context.disk(), context.path(from), database);
             }
             if (bump > 0) {
@@ -137,6 +137,20 @@ public final class PreparedSnapshot implements AutoCloseable {
             throw ToolFailure.error(
                     "cannot prepare the snapshot in %s (TMPDIR chooses the folder): %s"
                             .formatted(temporary, e.getMessage()));
+        }
+    }
+
+    private void copy(Path database, boolean skipsCheck) throws ToolFailure {
+        try {
+            SnapshotCopy.copy(context.path(from), database, skipsCheck, context.console());
+        } catch (ToolFailure e) {
+            if (!SnapshotCopy.MISSING_HASH.equals(e.getMessage())) {
+                throw e;
+            }
+            throw ToolFailure.error(
+                    from
+                            + " does not end with a checksum: it is incomplete, or no snapshot. For a"
+                            + " database file from a data directory, add --skip-hash-check");
         }
     }
 

@@ -36,6 +36,9 @@ import java.util.zip.ZipFile;
  * database in the file. The file may be packed with gzip or zip, as k3s and RKE2 save it.
  */
 final class SnapshotCopy {
+    /** As etcd says it. */
+    static final String MISSING_HASH = "snapshot missing hash but --skip-hash-check=false";
+
     private static final int MAGIC_BYTES = 4;
     private static final int BUFFER_BYTES = 1 << 20;
 
@@ -150,7 +153,7 @@ final class SnapshotCopy {
             if (!skipsCheck) {
                 byte[] expected = copied.expected();
                 if (expected == null) {
-                    throw ToolFailure.error("snapshot missing hash but --skip-hash-check=false");
+                    throw ToolFailure.error(MISSING_HASH);
                 }
                 requireSame(copied.found(), expected);
             }

@@ -26,6 +26,7 @@ import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.walio.io.LinuxDisk;
 import io.grpc.MethodDescriptor;
+import io.grpc.Status;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Proxy;
@@ -109,6 +110,7 @@ final class FakeCluster implements AutoCloseable {
         final List<Long> repaired = new CopyOnWriteArrayList<>();
         final Set<Long> stored = ConcurrentHashMap.newKeySet();
         volatile boolean hasTls = true;
+        volatile boolean isLostInChange;
         final KeyspaceAdmin admin;
         private ClientListener listener;
         private volatile String url;
@@ -185,6 +187,9 @@ final class FakeCluster implements AutoCloseable {
         }
 
         private void open(Keyspace keyspace, @Nullable Path snapshot) {
+            if (isLostInChange) {
+                throw Status.UNAVAILABLE.withDescription("io exception").asRuntimeException();
+            }
             try {
                 Path directory = Files.createDirectories(directory(keyspace));
                 if (snapshot != null) {

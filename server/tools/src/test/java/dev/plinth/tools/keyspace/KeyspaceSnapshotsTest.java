@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
+import java.util.Arrays;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -59,6 +60,13 @@ class KeyspaceSnapshotsTest extends OnFakeCluster {
     }
 
     @Test
+    void aLostMemberIsNamedAndTheOutcomeLeftOpen() {
+        first.isLostInChange = true;
+        assertThat(failing("create copy --port 3001 --from shop.db"))
+                .contains("lost " + first.url(), "may still take effect");
+    }
+
+    @Test
     void aDamagedSnapshotChangesNothing() throws IOException {
         byte[] bytes = Files.readAllBytes(folder.resolve("shop.db"));
         bytes[5000] ^= 1;
@@ -66,6 +74,9 @@ class KeyspaceSnapshotsTest extends OnFakeCluster {
         assertThat(failing("create copy --port 3001 --from shop.db")).contains("is damaged");
         assertThat(failing("restore shop --from shop.db --confirm shop")).contains("sha256");
         assertThat(failing("restore shop --from none.db")).contains("none.db: no such file");
+        Files.write(folder.resolve("shop.db"), Arrays.copyOf(bytes, 5000));
+        assertThat(failing("create copy --port 3001 --from shop.db"))
+                .contains("shop.db does not end with a checksum: it is incomplete");
         assertThat(cluster.catalog.keyspaces()).hasSize(1);
     }
 }
