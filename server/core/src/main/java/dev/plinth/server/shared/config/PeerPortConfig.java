@@ -6,7 +6,7 @@ package dev.plinth.server.shared.config;
  * @param readTimeoutNanos how long a connection may be silent
  * @param writeTimeoutNanos how long a write may take
  * @param snapshotBytesPerSecond rate limit for sending a snapshot; 0 for none
- * @param isSnapshotRateFixed otherwise a transfer goes faster while writes do not suffer
+ * @param isSnapshotRateFixed otherwise the main store's goes faster while writes do not suffer
  * @param asksForAutoTls also if a given certificate overrules it
  */
 public record PeerPortConfig(
