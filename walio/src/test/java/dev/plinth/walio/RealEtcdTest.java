@@ -11,6 +11,7 @@ import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -23,6 +24,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -71,24 +74,30 @@ class RealEtcdTest {
     @Test
     void etcdStartsOnALogThatHasShrunk() throws Exception {
         int port = freePort();
-        try (Etcd etcd = new Etcd(port, freePort(), "--snapshot-count=1")) {
-            etcd.awaitReady();
-            assertThat(etcd.put("before", "1")).contains("OK");
-        }
-        // A snapshot follows every second entry, so at most a few more runs end with one.
-        for (int run = 0; !shrinkIfAtMark(); run++) {
-            assertThat(run).isLessThan(6);
+        int runs = 0;
+        do {
+            // A run misses the mark only if etcd adds its own entry, which a new cluster does.
+            assertThat(runs++).isLessThan(4);
             try (Etcd etcd = new Etcd(port, freePort(), "--snapshot-count=1")) {
                 etcd.awaitReady();
-                for (int i = 0; i < run; i++) {
-                    assertThat(etcd.put("more", "1")).contains("OK");
-                }
+                putUntilSnapshot(etcd);
             }
-        }
+        } while (!shrinkIfAtMark());
         try (Etcd etcd = start(port)) {
             etcd.awaitReady();
             assertThat(etcd.get("--print-value-only", "before").strip()).isEqualTo("1");
             assertThat(etcd.put("after", "2")).contains("OK");
+        }
+    }
+
+    /** etcd takes a snapshot after every second entry, so one of two puts in a row gets one. */
+    private static void putUntilSnapshot(Etcd etcd) throws Exception {
+        assertThat(etcd.put("before", "0")).contains("OK");
+        assertThat(etcd.put("before", "1")).contains("OK");
+        long last = etcd.lastIndex();
+        if (etcd.awaitSnapshot(last - 1) < last) {
+            assertThat(etcd.put("more", "1")).contains("OK");
+            etcd.awaitSnapshot(last + 1);
         }
     }
 
@@ -221,7 +230,7 @@ class RealEtcdTest {
             try (BufferedReader in =
                     new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8))) {
                 in.lines().forEach(output::add);
-            } catch (IOException e) {
+            } catch (IOException | UncheckedIOException e) {
                 output.add(e.toString());
             } finally {
                 output.add(END_OF_OUTPUT);
@@ -229,16 +238,40 @@ class RealEtcdTest {
         }
 
         void awaitReady() throws InterruptedException {
+            awaitLine("ready to serve client requests");
+        }
+
+        /** Returns the index of the first snapshot at or after the given one. */
+        long awaitSnapshot(long from) throws InterruptedException {
+            while (true) {
+                long index = numberAfter("snapshot-index", awaitLine("saved snapshot"));
+                if (index >= from) {
+                    return index;
+                }
+            }
+        }
+
+        private String awaitLine(String text) throws InterruptedException {
             while (true) {
                 String line = output.poll(60, TimeUnit.SECONDS);
                 if (line == null || line.equals(END_OF_OUTPUT)) {
-                    throw new AssertionError("etcd is not ready:\n" + log);
+                    throw new AssertionError("etcd does not log \"" + text + "\":\n" + log);
                 }
                 log.append(line).append('\n');
-                if (line.contains("ready to serve client requests")) {
-                    return;
+                if (line.contains(text)) {
+                    return line;
                 }
             }
+        }
+
+        long lastIndex() throws Exception {
+            return numberAfter("raftIndex", ctl(List.of("endpoint", "status", "--write-out=json")));
+        }
+
+        private static long numberAfter(String key, String json) {
+            Matcher number = Pattern.compile('"' + key + "\":(\\d+)").matcher(json);
+            assertThat(number.find()).as("%s in %s", key, json).isTrue();
+            return Long.parseLong(number.group(1));
         }
 
         String log() {
