@@ -17,6 +17,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -64,6 +65,9 @@ public final class MemoryBudget {
 
     private static final int BACKLOG_PARTS = 4;
 
+    /** If streams wait so long for the reserve, those that hold it have stopped reading. */
+    private static final int STUCK_SECONDS = 5;
+
     /** With this budget, hundreds of requests can wait although each has sent 1 MiB. */
     private static final long AMPLE_BYTES = 512L << 20;
 
@@ -78,6 +82,7 @@ public final class MemoryBudget {
     private final MemoryPool outgoing = new MemoryPool(this::outgoingBytes, this::largestBytes);
     private final Set<ArrivingRequest> arriving = ConcurrentHashMap.newKeySet();
     private final Set<Runnable> backlogWaiters = ConcurrentHashMap.newKeySet();
+    private final AtomicInteger secondsWithoutReserve = new AtomicInteger();
     private final AtomicLong backlog = new AtomicLong();
     private final AtomicLong watchers = new AtomicLong();
     private final AtomicLong unreserved = new AtomicLong();
@@ -309,6 +314,9 @@ public final class MemoryBudget {
         }
         // The limit may have grown without any release.
         wakeBacklogWaiters();
+        if (!backlogWaiters.isEmpty() && secondsWithoutReserve.incrementAndGet() >= STUCK_SECONDS) {
+            runBacklogWaiters();
+        }
     }
 
     /**
@@ -426,11 +434,17 @@ public final class MemoryBudget {
     }
 
     private void wakeBacklogWaiters() {
-        if (!backlogWaiters.isEmpty() && isBacklogBelowHalf()) {
-            for (Runnable waiter : List.copyOf(backlogWaiters)) {
-                if (backlogWaiters.remove(waiter)) {
-                    waiter.run();
-                }
+        if ((!backlogWaiters.isEmpty() || secondsWithoutReserve.get() > 0)
+                && isBacklogBelowHalf()) {
+            secondsWithoutReserve.set(0);
+            runBacklogWaiters();
+        }
+    }
+
+    private void runBacklogWaiters() {
+        for (Runnable waiter : List.copyOf(backlogWaiters)) {
+            if (backlogWaiters.remove(waiter)) {
+                waiter.run();
             }
         }
     }
@@ -439,7 +453,8 @@ public final class MemoryBudget {
      * Whether a tenant's client may get a long message beyond the quarter. That is so up to half of
      * the budget, which the queues of slow clients cannot fill.
      *
-     * @param waiter if not, runs once when that has changed; must not take long
+     * @param waiter if not, runs once when that has changed or {@link #isReserveStuck}; must not
+     *     take long
      */
     public boolean hasBacklogReserve(Runnable waiter) {
         if (!isBounded() || isBacklogBelowHalf()) {
@@ -450,6 +465,11 @@ public final class MemoryBudget {
         fellShort();
         // A release may have missed the waiter.
         return isBacklogBelowHalf();
+    }
+
+    /** Whether streams have waited for the reserve so long that it may never come back. */
+    public boolean isReserveStuck() {
+        return secondsWithoutReserve.get() >= STUCK_SECONDS;
     }
 
     public void forgetBacklogWaiter(Runnable waiter) {

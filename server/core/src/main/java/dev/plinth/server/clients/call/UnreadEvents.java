@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * shared heap. Such a message stays charged until the client has read it. Beyond the quarter for
  * backlog, it is only accepted while the budget has a reserve and its connection holds little. So a
  * frozen client leaves the reserve to others. Beyond the whole budget, it also needs a loan from
- * the process's {@link Overdrafts}.
+ * the process's {@link Overdrafts}. A loan also replaces a reserve that many frozen connections
+ * hold, so that the streams that read do not wait for ever.
  *
  * <p>Short messages also stay charged once the call's queue holds more than a trifle, but they only
  * wait when the whole budget is full. Thread-safe; tiny messages that are read cost nothing.
@@ -139,11 +140,14 @@ public final class UnreadEvents {
         if (!isLimited(bytes)) {
             return fitOrBorrow(previousPairs ? bytes + tightAddedBytes(bytes) : bytes);
         }
-        if (!connection.isWithin(memory.largestBytes() / CONNECTION_BUDGET_PARTS, retry)
-                || !memory.hasBacklogReserve(retry)) {
+        if (!connection.isWithin(memory.largestBytes() / CONNECTION_BUDGET_PARTS, retry)) {
             return null;
         }
-        return fitOrBorrow(bytes);
+        if (memory.hasBacklogReserve(retry)) {
+            return fitOrBorrow(bytes);
+        }
+        Overdrafts.Account overdrafts = memory.share().overdrafts();
+        return overdrafts != null && memory.isReserveStuck() ? borrow(overdrafts, bytes) : null;
     }
 
     private @Nullable Permit fitOrBorrow(long bytes) {
@@ -151,6 +155,10 @@ public final class UnreadEvents {
         if (overdrafts == null || memory.fitsBacklog(bytes)) {
             return Permit.WITHOUT_LOAN;
         }
+        return borrow(overdrafts, bytes);
+    }
+
+    private @Nullable Permit borrow(Overdrafts.Account overdrafts, long bytes) {
         Overdrafts.Loan loan = overdrafts.tryBorrow(bytes, retry);
         return loan == null ? null : new Permit(loan);
     }

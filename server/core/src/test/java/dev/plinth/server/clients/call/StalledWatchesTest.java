@@ -15,6 +15,7 @@ import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.memory.MemoryShare;
+import dev.plinth.server.shared.memory.Overdrafts;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -115,6 +116,46 @@ final class StalledWatchesTest {
         }
         assertThat(watch(VALUE_BYTES).sent).isEqualTo(2);
         readAll();
+    }
+
+    @Test
+    void streamThatReadsPassesFrozenConnectionsThatHoldTheReserve() {
+        becomeKeyspace();
+        memory.share().limitOverdrafts(new Overdrafts(VALUE_BYTES, _ -> {}).open(() -> {}));
+        while (memory.chargedBytes(Use.WATCHES) <= BUDGET_BYTES / 2) {
+            var _ = watch(VALUE_BYTES);
+        }
+        FakeCall reading = watch(VALUE_BYTES);
+        pass(4);
+        assertThat(reading.sent).isEqualTo(1);
+        pass(1);
+        assertThat(reading.sent).isEqualTo(2);
+
+        read(reading);
+        assertThat(watch(VALUE_BYTES).sent).as("the next does not wait again").isEqualTo(2);
+        assertThat(watch(VALUE_BYTES).sent).as("the loans have their limit").isEqualTo(1);
+        readAll();
+    }
+
+    @Test
+    void slowStreamsThatKeepReadingBorrowNothing() {
+        becomeKeyspace();
+        memory.share().limitOverdrafts(new Overdrafts(BUDGET_BYTES, _ -> {}).open(() -> {}));
+        flood();
+        int usual = stalled().size();
+        for (int i = 0; i < 3; i++) {
+            pass(4);
+            assertThat(stalled()).hasSize(usual);
+            read(stalled().getFirst());
+        }
+        readAll();
+    }
+
+    private void pass(int seconds) {
+        for (int i = 0; i < seconds; i++) {
+            memory.secondPassed();
+            around.serveWatches(pool);
+        }
     }
 
     private void readAll() {
