@@ -13,6 +13,13 @@ import io.grpc.MethodDescriptor;
 public final class KeyspaceCalls {
     public static final String SERVICE = "plinth.Keyspaces";
 
+    /** Describes the status {@code UNAVAILABLE} if the member has not begun the change. */
+    public static final String NO_QUORUM =
+            "the main store has no quorum, so no keyspace can be changed";
+
+    /** Is part of each refusal of a snapshot for which the disk has no room. */
+    public static final String NO_ROOM = "must stay free";
+
     /** Takes a {@link MemberReport.Request}, and returns a {@link MemberReport}. */
     public static final MethodDescriptor<StringValue, StringValue> REPORT = method("Report");
 

@@ -125,9 +125,7 @@ final class KeyspaceService implements AutoCloseable {
     /** The rules need the current catalog. */
     private Changes changes(Change change, UnaryCall call) throws InterruptedException {
         if (!Reports.await(Reports.read(main.state().member()), QUORUM_NANOS)) {
-            throw Status.UNAVAILABLE
-                    .withDescription("the main store has no quorum, so no keyspace can be changed")
-                    .asRuntimeException();
+            throw Status.UNAVAILABLE.withDescription(KeyspaceCalls.NO_QUORUM).asRuntimeException();
         }
         return new Changes(parts, certificates, transfers, change, Client.of(call.call()).origin());
     }

@@ -80,11 +80,12 @@ final class Transfers implements AutoCloseable {
         long free = Math.max(0, disk.fileSystem(place).availableBytes() - promised);
         if (free - RESERVE_BYTES < bytes) {
             throw RefusedException.unmapped(
-                    "the snapshot needs %s in %s, and %s must stay free, but only %s are"
+                    "the snapshot needs %s in %s, and %s %s, but only %s are"
                             .formatted(
                                     Amounts.bytes((double) bytes),
                                     place,
                                     Amounts.bytes((double) RESERVE_BYTES),
+                                    KeyspaceCalls.NO_ROOM,
                                     Amounts.bytes((double) free)));
         }
     }

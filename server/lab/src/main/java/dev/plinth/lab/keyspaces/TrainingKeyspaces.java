@@ -5,6 +5,7 @@ import dev.plinth.client.PlinthClient;
 import dev.plinth.client.Put;
 import dev.plinth.client.TlsConfig;
 import dev.plinth.client.Txn;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.server.ports.FreePorts;
 import java.io.IOException;
 
@@ -48,7 +49,7 @@ public final class TrainingKeyspaces {
         } catch (IOException e) {
             // A container's disk may be too small for the reserve. The cache is useful all the
             // same.
-            if (!String.valueOf(e.getMessage()).contains("must stay free")) {
+            if (!String.valueOf(e.getMessage()).contains(KeyspaceCalls.NO_ROOM)) {
                 throw e;
             }
         }

@@ -78,7 +78,8 @@ record Proposal(Invocation run, Members members, Members.Response<MemberReport> 
                 throw late(change.keyspace());
             }
             String reason = String.valueOf(e.status().getDescription());
-            if (e.status().getCode() == Status.Code.UNAVAILABLE && !reason.contains("no quorum")) {
+            if (e.status().getCode() == Status.Code.UNAVAILABLE
+                    && !reason.equals(KeyspaceCalls.NO_QUORUM)) {
                 throw ToolFailure.error(
                         "lost %s during the change (%s), which may still take effect; see plinth ctl keyspace list"
                                 .formatted(maker.endpoint(), reason));

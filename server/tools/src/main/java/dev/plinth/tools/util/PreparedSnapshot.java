@@ -143,10 +143,7 @@ public final class PreparedSnapshot implements AutoCloseable {
     private void copy(Path database, boolean skipsCheck) throws ToolFailure {
         try {
             SnapshotCopy.copy(context.path(from), database, skipsCheck, context.console());
-        } catch (ToolFailure e) {
-            if (!SnapshotCopy.MISSING_HASH.equals(e.getMessage())) {
-                throw e;
-            }
+        } catch (SnapshotCopy.MissingHashException _) {
             throw ToolFailure.error(
                     from
                             + " does not end with a checksum: it is incomplete, or no snapshot. For a"

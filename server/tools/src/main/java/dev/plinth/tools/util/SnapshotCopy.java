@@ -36,11 +36,17 @@ import java.util.zip.ZipFile;
  * database in the file. The file may be packed with gzip or zip, as k3s and RKE2 save it.
  */
 final class SnapshotCopy {
-    /** As etcd says it. */
-    static final String MISSING_HASH = "snapshot missing hash but --skip-hash-check=false";
-
     private static final int MAGIC_BYTES = 4;
     private static final int BUFFER_BYTES = 1 << 20;
+
+    /** The file does not end with a checksum. The message is etcd's. */
+    static final class MissingHashException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        private MissingHashException() {
+            super("snapshot missing hash but --skip-hash-check=false");
+        }
+    }
 
     private SnapshotCopy() {}
 
@@ -50,7 +56,7 @@ final class SnapshotCopy {
      * @param skipsCheck whether to ignore a missing or wrong checksum
      */
     static void copy(Path snapshot, Path database, boolean skipsCheck, Console console)
-            throws ToolFailure {
+            throws ToolFailure, MissingHashException {
         try (FileChannel file = open(snapshot);
                 WorkProgress progress = WorkProgress.ofBytes(console, "restore")) {
             long size = file.size();
@@ -77,6 +83,8 @@ final class SnapshotCopy {
                     snapshot
                             + " is a damaged or incomplete archive: "
                             + Objects.requireNonNullElse(e.getMessage(), "it ends too early"));
+        } catch (MissingHashException e) {
+            throw e;
         } catch (IOException e) {
             throw ToolFailure.of(e);
         }
@@ -153,7 +161,7 @@ final class SnapshotCopy {
             if (!skipsCheck) {
                 byte[] expected = copied.expected();
                 if (expected == null) {
-                    throw ToolFailure.error(MISSING_HASH);
+                    throw new MissingHashException();
                 }
                 requireSame(copied.found(), expected);
             }
