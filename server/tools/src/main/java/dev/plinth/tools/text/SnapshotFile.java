@@ -41,6 +41,8 @@ public final class SnapshotFile implements AutoCloseable {
                     "could not open %s.part (%s)".formatted(name, FileErrors.text("open", part, e)),
                     e);
         }
+        // For a signal, which skips close().
+        part.toFile().deleteOnExit();
     }
 
     public FileChannel channel() {
