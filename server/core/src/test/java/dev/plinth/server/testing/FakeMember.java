@@ -1,10 +1,12 @@
 package dev.plinth.server.testing;
 
+import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.replication.member.RequestIds;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
@@ -26,6 +28,9 @@ public final class FakeMember implements LocalMember {
 
     /** Whether reads wait in {@link #late} too. */
     public volatile boolean confirmsReadsLate;
+
+    /** Whether reads fail at once, as if no quorum had confirmed them in time. */
+    public volatile boolean failsReads;
 
     public final List<Barrier> late = new ArrayList<>();
 
@@ -138,7 +143,9 @@ public final class FakeMember implements LocalMember {
     @Override
     public void readBarrier(Barrier barrier) {
         catchUp.run();
-        if (confirmsReadsLate) {
+        if (failsReads) {
+            barrier.failed(RefusedException.of(EtcdError.TIMEOUT));
+        } else if (confirmsReadsLate) {
             late.add(barrier);
         } else {
             barrier.passed();

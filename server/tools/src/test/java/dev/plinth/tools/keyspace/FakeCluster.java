@@ -3,6 +3,8 @@ package dev.plinth.tools.keyspace;
 import com.google.protobuf.StringValue;
 import dev.plinth.keyspaces.admin.Doors;
 import dev.plinth.keyspaces.admin.KeyspaceAdmin;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.Transfer;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
@@ -65,6 +67,11 @@ final class FakeCluster implements AutoCloseable {
         }
     }
 
+    /** Ends a call with the status that a client gets when its connection breaks. */
+    static void failAsLost() {
+        throw Status.UNAVAILABLE.withDescription("io exception").asRuntimeException();
+    }
+
     Keyspace named(String name) {
         return Objects.requireNonNull(catalog.byName(name));
     }
@@ -111,6 +118,7 @@ final class FakeCluster implements AutoCloseable {
         final Set<Long> stored = ConcurrentHashMap.newKeySet();
         volatile boolean hasTls = true;
         volatile boolean isLostInChange;
+        volatile Runnable beforePiece = () -> {};
         final KeyspaceAdmin admin;
         private ClientListener listener;
         private volatile String url;
@@ -133,6 +141,16 @@ final class FakeCluster implements AutoCloseable {
             Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
                     calls = new HashMap<>();
             admin.attach(calls::put);
+            var transfer = Objects.requireNonNull(calls.get(KeyspaceCalls.TRANSFER));
+            calls.put(
+                    KeyspaceCalls.TRANSFER,
+                    (request, call) -> {
+                        Transfer step = InsightCalls.decode(request, Transfer.class);
+                        if (step.action() == Transfer.Action.WRITE_PIECE) {
+                            beforePiece.run();
+                        }
+                        transfer.start(request, call);
+                    });
             calls.put(
                     InsightCalls.DOCTOR,
                     (_, call) ->
@@ -188,7 +206,7 @@ final class FakeCluster implements AutoCloseable {
 
         private void open(Keyspace keyspace, @Nullable Path snapshot) {
             if (isLostInChange) {
-                throw Status.UNAVAILABLE.withDescription("io exception").asRuntimeException();
+                failAsLost();
             }
             try {
                 Path directory = Files.createDirectories(directory(keyspace));

@@ -67,6 +67,26 @@ class KeyspaceSnapshotsTest extends OnFakeCluster {
     }
 
     @Test
+    void aMemberLostInTheUploadIsNamedAndTheCommandCanBeRepeated() {
+        first.beforePiece = FakeCluster::failAsLost;
+        assertThat(failing("create copy --port 3001 --from shop.db"))
+                .contains("lost " + first.url() + " during the transfer", "nothing was changed");
+        assertThat(cluster.catalog.byName("copy")).isNull();
+
+        first.beforePiece = () -> {};
+        keyspace("create copy --port 3001 --from shop.db");
+    }
+
+    @Test
+    void aMemberThatLosesItsQuorumDoesNotCountAsLost() {
+        first.beforePiece = () -> first.main.member().failsReads = true;
+        assertThat(failing("create copy --port 3001 --from shop.db"))
+                .contains("the snapshot is uploaded")
+                .endsWith("the main store has no quorum, so no keyspace can be changed\n")
+                .doesNotContain("may still take effect");
+    }
+
+    @Test
     void aDamagedSnapshotChangesNothing() throws IOException {
         byte[] bytes = Files.readAllBytes(folder.resolve("shop.db"));
         bytes[5000] ^= 1;
