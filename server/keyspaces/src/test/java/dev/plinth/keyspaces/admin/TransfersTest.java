@@ -3,17 +3,21 @@ package dev.plinth.keyspaces.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.keyspaces.replica.GentleDisk;
 import dev.plinth.server.state.snapshot.SavedSnapshot;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
 import dev.plinth.walio.io.LinuxDisk;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.Queue;
 import java.util.Random;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -26,6 +30,7 @@ class TransfersTest {
     private final byte[] file = snapshot();
     @TempDir private Path dataDir;
     private long nanos;
+    private Runnable inPause = () -> {};
     private Transfers transfers;
 
     private static byte[] snapshot() {
@@ -41,7 +46,7 @@ class TransfersTest {
     void open() {
         transfers =
                 new Transfers(
-                        new LinuxDisk(),
+                        new GentleDisk(new LinuxDisk(), TestClock.STOPPED, _ -> inPause.run()),
                         dataDir,
                         TestClock.ofNanos(() -> nanos),
                         new Random(1),
@@ -97,6 +102,20 @@ class TransfersTest {
         assertThat(KeyspaceAdmin.uploads(dataDir)).isEmptyDirectory();
         assertThat(later).isEmpty();
         assertThatThrownBy(() -> write(id, 10, 20)).hasMessageContaining("idle");
+    }
+
+    @Test
+    void anUploadBeginsWhileAnotherOnePauses() throws Exception {
+        byte[] piece = new byte[1 << 20];
+        String id = transfers.beginUpload(piece.length + 32).id();
+        try (ExecutorService other = Executors.newSingleThreadExecutor()) {
+            inPause =
+                    () ->
+                            assertThat(other.submit(() -> transfers.beginUpload(file.length)))
+                                    .succeedsWithin(Duration.ofSeconds(30));
+            var _ = transfers.write(id, 0, Base64.getEncoder().encodeToString(piece));
+        }
+        assertThat(KeyspaceAdmin.uploads(dataDir).toFile().list()).hasSizeGreaterThan(1);
     }
 
     @Test

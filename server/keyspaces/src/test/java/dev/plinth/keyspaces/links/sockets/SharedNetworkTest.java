@@ -31,12 +31,15 @@ import dev.plinth.server.replication.peer.http.RequestBody;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.shared.threads.Scheduling;
 import dev.plinth.server.shared.tls.PeerSecurity;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.snapshot.SnapshotSink;
 import dev.plinth.server.state.snapshot.SnapshotSource;
 import dev.plinth.server.testing.QuietLog;
+import dev.plinth.server.testing.TestClock;
+import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -78,6 +81,7 @@ class SharedNetworkTest {
     private static final long MAIN = 0xabc;
     private static final Log QUIET = QuietLog.create();
     private static final byte[] DATABASE = new byte[300_000];
+    private static final int PIECE_BYTES = 1000;
 
     private final SocketLoops sockets = SocketLoops.open(1);
     private final RunningParts parts = new RunningParts(QUIET);
@@ -114,6 +118,8 @@ class SharedNetworkTest {
         final PeerListener listener;
 
         final Set<Channel> connections = ConcurrentHashMap.newKeySet();
+        Clock clock = new SystemClock();
+        long snapshotBytesPerSecond;
         private @Nullable SharedNetwork network;
 
         Host(long id) throws IOException {
@@ -159,10 +165,10 @@ class SharedNetworkTest {
                                 dialer(),
                                 new SharedNetwork.Settings(
                                         new Links.Settings(SECOND / 10, 600 * SECOND, 64 << 20),
-                                        0,
+                                        snapshotBytesPerSecond,
                                         false),
                                 paths,
-                                new SystemClock(),
+                                clock,
                                 QUIET);
                 parts.onClose("network", network);
             }
@@ -178,6 +184,7 @@ class SharedNetworkTest {
         final CompletableFuture<Void> pinned = new CompletableFuture<>();
         final CountDownLatch mayWrite = new CountDownLatch(1);
         final AtomicLong stored = new AtomicLong();
+        final Set<Boolean> inBackground = ConcurrentHashMap.newKeySet();
         final RunningParts own = new RunningParts(QUIET);
         final ReplicaNetwork.Attachment attachment;
 
@@ -237,7 +244,10 @@ class SharedNetworkTest {
                     } catch (InterruptedException _) {
                         Thread.currentThread().interrupt();
                     }
-                    channel.write(ByteBuffer.wrap(DATABASE));
+                    inBackground.add(Scheduling.isInBackground());
+                    for (int at = 0; at < DATABASE.length; at += PIECE_BYTES) {
+                        channel.write(ByteBuffer.wrap(DATABASE, at, PIECE_BYTES));
+                    }
                 }
 
                 @Override
@@ -250,6 +260,7 @@ class SharedNetworkTest {
             return new IncomingDatabase() {
                 @Override
                 public void write(ByteBuffer bytes) {
+                    inBackground.add(Scheduling.isInBackground());
                     stored.addAndGet(bytes.remaining());
                 }
 
@@ -386,6 +397,41 @@ class SharedNetworkTest {
         assertThat(await(senders.getLast().sent)).isTrue();
         assertThat(receivers.getLast().next().type()).isEqualTo(MessageType.SNAP);
         assertThat(receivers.getLast().stored).hasValue(DATABASE.length);
+    }
+
+    private void transferSnapshot(Side sender, Side receiver) throws Exception {
+        sender.mayWrite.countDown();
+        sender.sendSnapshot();
+        assertThat(await(sender.sent)).isTrue();
+        assertThat(receiver.stored).hasValue(DATABASE.length);
+    }
+
+    @Test
+    void aSnapshotIsSentAndStoredAtALowPriority() throws Exception {
+        Host first = new Host(1);
+        Host second = new Host(2);
+        Side sender = new Side(first, 7);
+        Side receiver = new Side(second, 7);
+        transferSnapshot(sender, receiver);
+        assertThat(sender.inBackground).containsExactly(true);
+        assertThat(receiver.inBackground).containsExactly(true);
+    }
+
+    /** The main store's snapshots would go faster after each fifth of a second. */
+    @Test
+    void theSnapshotOfAnIdleKeyspaceDoesNotSpeedUp() throws Exception {
+        Host first = new Host(1);
+        Host second = new Host(2);
+        AtomicLong nanos = new AtomicLong();
+        // The transfer's time passes only when it looks at the clock.
+        first.clock =
+                TestClock.ofNanos(() ->
+                        Thread.currentThread().getName().startsWith("transfer-")
+                                ? nanos.addAndGet(SECOND / 1000)
+                                : System.nanoTime());
+        first.snapshotBytesPerSecond = DATABASE.length;
+        transferSnapshot(new Side(first, 7), new Side(second, 7));
+        assertThat(nanos).hasValueBetween(SECOND, SECOND + SECOND / 10);
     }
 
     private int knock(long from, long clusterId, Consumer<HttpHeaders> change) throws Exception {
