@@ -30,10 +30,19 @@ import org.jspecify.annotations.Nullable;
  * clock read.
  *
  * <p>An overloaded member has nothing but slow calls, and describing each would make it slower
- * still. So this logs at most {@value #LINES_PER_SECOND_MAX} lines of each kind per second.
+ * still. So this logs at most {@value #LINES_PER_SECOND_MAX} lines of each kind per second. They are
+ * spread over the second: a line can take half a millisecond, on a thread that all clients wait for.
+ *
+ * <p>The calls of a greedy client are slow by design, because they wait for their turn. Far fewer
+ * of those are logged, which leaves the lines to other clients.
  */
 public final class SlowCalls {
     static final int LINES_PER_SECOND_MAX = 100;
+
+    static final int LINES_IN_A_ROW_MAX = 5;
+
+    /** For calls that have spent most of their time waiting for their turn. */
+    static final int HELD_BACK_PER_SECOND_MAX = 5;
 
     private static final long SECOND_NANOS = 1_000_000_000L;
     private static final long TRACE_NANOS = 100_000_000L;
@@ -51,20 +60,28 @@ public final class SlowCalls {
     private final long thresholdNanos;
     private final Log log;
     private final RequestSeconds seconds;
-    private final Allowance traces = new Allowance();
-    private final Allowance warnings = new Allowance();
+    private final Allowance traces = new Allowance(LINES_PER_SECOND_MAX, LINES_IN_A_ROW_MAX);
+    private final Allowance warnings = new Allowance(LINES_PER_SECOND_MAX, LINES_IN_A_ROW_MAX);
+    private final Allowance heldBack = new Allowance(HELD_BACK_PER_SECOND_MAX, 1);
     private volatile @Nullable CallRecord record;
 
     /** Counts the lines of one kind. */
     private static final class Allowance {
-        private long second;
+        private final int linesMax;
+        private final long periodNanos;
+        private long period;
         private int lines;
 
+        Allowance(int perSecond, int inARow) {
+            this.linesMax = inARow;
+            this.periodNanos = SECOND_NANOS * inARow / perSecond;
+        }
+
         synchronized boolean take(long nowNanos) {
-            long nowSecond = Math.floorDiv(nowNanos, SECOND_NANOS);
-            lines = nowSecond == second ? lines + 1 : 1;
-            second = nowSecond;
-            return lines <= LINES_PER_SECOND_MAX;
+            long nowPeriod = Math.floorDiv(nowNanos, periodNanos);
+            lines = nowPeriod == period ? lines + 1 : 1;
+            period = nowPeriod;
+            return lines <= linesMax;
         }
     }
 
@@ -92,12 +109,17 @@ public final class SlowCalls {
         return log;
     }
 
-    /** The last three are the {@link CallTimes}, which only a slow call needs as an object. */
+    /**
+     * The last three are the {@link CallTimes}, which only a slow call needs as an object.
+     *
+     * @param waitedNanos how long the call has waited before its work began
+     */
     void responded(
             Call call,
             @Nullable Object request,
             @Nullable EncodedResponse response,
             Status status,
+            long waitedNanos,
             long startNanos,
             long readableNanos,
             long foundNanos) {
@@ -107,6 +129,10 @@ public final class SlowCalls {
         CallRecord causes = record;
         if (causes != null && readableNanos != 0) {
             causes.ended(startNanos, readableNanos, foundNanos, now, status.isOk());
+        }
+        boolean isSlow = nanos > Math.min(TRACE_NANOS, thresholdNanos);
+        if (!isSlow || (waitedNanos > nanos / 2 && !heldBack.take(now))) {
+            return;
         }
         boolean isTraced = nanos > TRACE_NANOS && traces.take(now);
         boolean isWarned = nanos > thresholdNanos && warnings.take(now);

@@ -93,6 +93,7 @@ class SlowCallsTest {
                 Status.OK,
                 0,
                 0,
+                0,
                 0);
         assertThat(log.text()).contains("trace[0] transaction").contains("key:\\\"k\\\"");
     }
@@ -102,17 +103,40 @@ class SlowCallsTest {
         FakeCall call = new FakeCall(KVGrpc.getPutMethod());
         for (int second = 1; second <= 2; second++) {
             for (int i = 0; i < 3 * SlowCalls.LINES_PER_SECOND_MAX; i++) {
-                now = second * 1000L * MILLI + i;
-                calls.responded(call, null, null, Status.OK, now - 150 * MILLI, 0, 0);
+                now = second * 1000L * MILLI + i * 3 * MILLI + i * MILLI / 3;
+                calls.responded(call, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
             }
             assertThat(log.text().lines()).hasSize(second * SlowCalls.LINES_PER_SECOND_MAX);
         }
     }
 
     @Test
+    void batchOfSlowCallsCausesOnlyAFewLines() {
+        FakeCall call = new FakeCall(KVGrpc.getPutMethod());
+        now = 150 * MILLI;
+        for (int i = 0; i < SlowCalls.LINES_PER_SECOND_MAX; i++) {
+            calls.responded(call, null, null, Status.OK, 0, 0, 0, 0);
+        }
+        assertThat(log.text().lines()).hasSize(SlowCalls.LINES_IN_A_ROW_MAX);
+    }
+
+    @Test
+    void callsThatWereHeldBackLeaveTheLinesToOthers() {
+        FakeCall greedy = new FakeCall(KVGrpc.getPutMethod());
+        for (now = 1000 * MILLI; now < 1999 * MILLI; now += MILLI) {
+            calls.responded(greedy, null, null, Status.OK, 140 * MILLI, now - 150 * MILLI, 0, 0);
+        }
+        assertThat(log.text().lines()).hasSize(SlowCalls.HELD_BACK_PER_SECOND_MAX);
+
+        FakeCall polite = new FakeCall(KVGrpc.getTxnMethod());
+        calls.responded(polite, null, null, Status.OK, MILLI, now - 150 * MILLI, 0, 0);
+        assertThat(log.text()).contains("] transaction");
+    }
+
+    @Test
     void linesHaveNoBreakdownWithoutARecord() {
         now = 400 * MILLI;
-        calls.responded(new FakeCall(KVGrpc.getPutMethod()), null, null, Status.OK, 0, 0, 0);
+        calls.responded(new FakeCall(KVGrpc.getPutMethod()), null, null, Status.OK, 0, 0, 0, 0);
         assertThat(log.text())
                 .contains("trace[0] put", "request stats")
                 .doesNotContain("breakdown");
