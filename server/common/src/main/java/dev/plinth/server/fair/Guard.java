@@ -40,6 +40,11 @@ final class Guard {
     private boolean isShared;
     private long sharedEndNanos;
 
+    private boolean hasPile;
+    private long pileEndNanos;
+    private boolean hasPileVictim;
+    private long pileVictimEndNanos;
+
     boolean isOn() {
         return isOn;
     }
@@ -47,6 +52,11 @@ final class Guard {
     /** Whether several keyspaces are in use. */
     boolean isShared() {
         return isShared;
+    }
+
+    /** Whether large writes pile up while a client that asks for little is active. */
+    boolean hasPileVictim() {
+        return hasPile && hasPileVictim;
     }
 
     /**
@@ -68,6 +78,9 @@ final class Guard {
             share(nanos, now);
         } else if (isAnotherUsedElsewhere(keyspace)) {
             share(NANOS_MIN, now);
+        }
+        if (peak < Costs.LARGE) {
+            sparePileVictim(nanos, now);
         }
         if (allLoad > user.load) {
             keepOn(nanos, now);
@@ -98,6 +111,13 @@ final class Guard {
         isShared = true;
     }
 
+    private void sparePileVictim(long nanos, long now) {
+        if (hasPile && (!hasPileVictim || now + nanos - pileVictimEndNanos > 0)) {
+            pileVictimEndNanos = now + nanos;
+            hasPileVictim = true;
+        }
+    }
+
     /** Tells to which keyspaces other members have written lately. */
     void usedElsewhere(List<Party> keyspaces) {
         usedElsewhere = keyspaces;
@@ -108,8 +128,21 @@ final class Guard {
                 || (usedElsewhere.size() == 1 && !usedElsewhere.getFirst().equals(keyspace));
     }
 
-    /** Call this for a victim that has made no call here: it is elsewhere, or yet to come. */
-    void raise(long now) {
+    /** Call this when a large write finds no room. */
+    void largeWritesPileUp(long now) {
+        hasPile = true;
+        pileEndNanos = now + NANOS_MIN;
+        raise(now);
+    }
+
+    /** Call this when other members write far less than this one. */
+    void crowdsOthers(long now) {
+        sparePileVictim(NANOS_MIN, now);
+        raise(now);
+    }
+
+    /** For a victim that has made no call here: it is elsewhere, or yet to come. */
+    private void raise(long now) {
         keepOn(NANOS_MIN, now);
         hasOtherReason = true;
     }
@@ -128,6 +161,8 @@ final class Guard {
 
     void review(long now) {
         isShared &= now - sharedEndNanos < 0;
+        hasPile &= now - pileEndNanos < 0;
+        hasPileVictim &= now - pileVictimEndNanos < 0;
         if (isOn && now - endNanos >= 0) {
             isOn = false;
         }

@@ -51,20 +51,20 @@ final class Pauses {
         this.machineLoad = machineLoad;
     }
 
-    boolean areNeeded() {
+    /** Whether the last flood has left too few processors idle. */
+    boolean isMachineBusy() {
         return step > 0;
     }
 
-    /**
-     * Call this for each write that has run, while its account still counts it.
-     *
-     * @param isShared whether other keyspaces are in use
-     */
-    void wrote(Account keyspace, Ticket done, Window window, boolean isShared, long now) {
+    /** Call this for each write that has run, while its account still counts it. */
+    void wrote(Account keyspace, Ticket done, Window window, Guard guard, long now) {
         ownCost += done.cost;
+        if (guard.hasPileVictim()) {
+            hasFlood = true;
+        }
         boolean isHuge = done.cost >= Costs.LARGE && window.isTooSmallFor(done.cost);
         boolean isPile = keyspace.waiting * done.cost >= Costs.LARGE;
-        if (!isShared || !(isPile || isHuge)) {
+        if (!guard.isShared() || !(isPile || isHuge)) {
             return;
         }
         hasFlood = true;

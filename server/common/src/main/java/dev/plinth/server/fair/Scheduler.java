@@ -87,7 +87,10 @@ public final class Scheduler {
 
     private Window windowOf(Lane lane) {
         Window window = Objects.requireNonNull(windows.get(lane));
-        window.isStrict = lane == Lane.WRITES && guard.isShared() && pauses.areNeeded();
+        window.isStrict =
+                lane == Lane.WRITES
+                        && (guard.isShared() || guard.hasPileVictim())
+                        && pauses.isMachineBusy();
         return window;
     }
 
@@ -172,7 +175,7 @@ public final class Scheduler {
         if (lane == Lane.WRITES
                 && cost >= Costs.LARGE
                 && !root.account(lane).hasRoom(cost, windowOf(lane))) {
-            guard.raise(now);
+            guard.largeWritesPileUp(now);
         }
     }
 
@@ -256,7 +259,7 @@ public final class Scheduler {
             // A write that was refused or given up has gone through the log all the same.
             if (hasRun && !ticket.isEarly && account.lane == Lane.WRITES) {
                 Account keyspace = account.party.above(Party.KEYSPACE).account(Lane.WRITES);
-                pauses.wrote(keyspace, ticket, windowOf(Lane.WRITES), guard.isShared(), now);
+                pauses.wrote(keyspace, ticket, windowOf(Lane.WRITES), guard, now);
             }
             if (hasRun && isMeasured) {
                 measure(ticket, account, all.waiting > 0, now);
@@ -297,7 +300,7 @@ public final class Scheduler {
             window.othersWrote(log.wrote(ticket.cost));
             window.wrote(ticket, root.account(Lane.WRITES).running == 1, now);
             if (log.crowdsOthers(now)) {
-                guard.raise(now);
+                guard.crowdsOthers(now);
             }
         }
         window.done(ticket, hasWaiters, now);

@@ -12,8 +12,9 @@ package dev.plinth.server.fair;
  * <p>Large writes cannot tell the base, because their size may explain their time. So the target is
  * also at least half more than the quickest write takes.
  *
- * <p>Keyspaces are promised more than the clients of one store. So a strict window has a target of
- * twice the base, however large the calls are.
+ * <p>A strict window has a target of twice the base, however large the calls are. It applies on a
+ * busy machine, where a second large write adds much more delay than throughput: between keyspaces,
+ * and for a modest client beside a pile of large writes.
  *
  * <p>Not thread-safe.
  */
@@ -54,7 +55,6 @@ final class Window {
     /** So many calls may run however large they are, which keeps all threads at work. */
     final int callsMin;
 
-    /** Whether several keyspaces are in use, and floods need {@link Pauses}. */
     boolean isStrict;
 
     private long cost = COST_FIRST;

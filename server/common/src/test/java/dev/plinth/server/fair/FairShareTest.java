@@ -120,6 +120,20 @@ final class FairShareTest {
         assertThat(polite.p99()).isLessThan(20 * MILLI);
     }
 
+    @ParameterizedTest
+    @CsvSource({"1, '', 1", "1, other, 1", "0.2, '', 2"})
+    void largeWritesRunSinglyBesideAPoliteClientOfABusyMachine(
+            double machineLoad, String user, int mostAhead) {
+        member.machineLoad = machineLoad;
+        member.nanosPerCost = 20;
+        Load hog = hog(main, user, LARGE, 1, 64);
+        Load polite = polite(main);
+        measure(8 * SECOND, hog, polite);
+        long oneCall = member.nanosPerCost * LARGE;
+        assertThat(polite.p99()).isBetween((mostAhead - 1) * oneCall, mostAhead * oneCall + 4 * MILLI);
+        assertThat(hog.use(MEASURED)).isGreaterThan(0.8);
+    }
+
     @Test
     void latencyRecoversWithinAFloodAfterTheDiskWasSlow() {
         member.distanceNanos = () -> 10 * MILLI;
