@@ -130,7 +130,8 @@ final class FairShareTest {
         Load polite = polite(main);
         measure(8 * SECOND, hog, polite);
         long oneCall = member.nanosPerCost * LARGE;
-        assertThat(polite.p99()).isBetween((mostAhead - 1) * oneCall, mostAhead * oneCall + 4 * MILLI);
+        assertThat(polite.p99())
+                .isBetween((mostAhead - 1) * oneCall, mostAhead * oneCall + 4 * MILLI);
         assertThat(hog.use(MEASURED)).isGreaterThan(0.8);
     }
 

@@ -30,8 +30,9 @@ import org.jspecify.annotations.Nullable;
  * clock read.
  *
  * <p>An overloaded member has nothing but slow calls, and describing each would make it slower
- * still. So this logs at most {@value #LINES_PER_SECOND_MAX} lines of each kind per second. They are
- * spread over the second: a line can take half a millisecond, on a thread that all clients wait for.
+ * still. So this logs at most {@value #LINES_PER_SECOND_MAX} lines of each kind per second. They
+ * are spread over the second: a line can take half a millisecond, on a thread that all clients wait
+ * for.
  *
  * <p>The calls of a greedy client are slow by design, because they wait for their turn. Far fewer
  * of those are logged, which leaves the lines to other clients.

@@ -465,6 +465,14 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
                     shared.slowCalls().log());
         }
         shared.slowCalls()
-                .responded(call, request, response, status, waitedNanos, startNanos, readableNanos, foundNanos);
+                .responded(
+                        call,
+                        request,
+                        response,
+                        status,
+                        waitedNanos,
+                        startNanos,
+                        readableNanos,
+                        foundNanos);
     }
 }
