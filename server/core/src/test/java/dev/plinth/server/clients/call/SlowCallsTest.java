@@ -103,7 +103,7 @@ class SlowCallsTest {
         FakeCall call = new FakeCall(KVGrpc.getPutMethod());
         for (int second = 1; second <= 2; second++) {
             for (int i = 0; i < 3 * SlowCalls.LINES_PER_SECOND_MAX; i++) {
-                now = second * 1000L * MILLI + i * 3 * MILLI + i * MILLI / 3;
+                now = second * 1000L * MILLI + i * MILLI * 10 / 3;
                 calls.responded(call, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
             }
             assertThat(log.text().lines()).hasSize(second * SlowCalls.LINES_PER_SECOND_MAX);
