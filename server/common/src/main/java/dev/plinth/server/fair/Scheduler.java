@@ -54,6 +54,7 @@ public final class Scheduler {
     private final Guard guard = new Guard();
     private final Pauses pauses;
     private final RunningWrites writes = new RunningWrites();
+    private final QuickWrites quickWrites = new QuickWrites();
     private long sweptNanos;
 
     /** The running tickets whose requests have yet to arrive. */
@@ -87,10 +88,9 @@ public final class Scheduler {
 
     private Window windowOf(Lane lane) {
         Window window = Objects.requireNonNull(windows.get(lane));
+        boolean runsSingly = guard.hasPileVictim() && quickWrites.areSeen();
         window.isStrict =
-                lane == Lane.WRITES
-                        && (guard.isShared() || guard.hasPileVictim())
-                        && pauses.isMachineBusy();
+                lane == Lane.WRITES && (guard.isShared() || runsSingly) && pauses.isMachineBusy();
         return window;
     }
 
@@ -299,6 +299,7 @@ public final class Scheduler {
             SharedLog log = Objects.requireNonNull(account.party.above(Party.KEYSPACE).log);
             window.othersWrote(log.wrote(ticket.cost));
             window.wrote(ticket, root.account(Lane.WRITES).running == 1, now);
+            quickWrites.wrote(ticket, now);
             if (log.crowdsOthers(now)) {
                 guard.crowdsOthers(now);
             }

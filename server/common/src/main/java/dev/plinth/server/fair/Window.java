@@ -14,7 +14,7 @@ package dev.plinth.server.fair;
  *
  * <p>A strict window has a target of twice the base, however large the calls are. It applies on a
  * busy machine, where a second large write adds much more delay than throughput: between keyspaces,
- * and for a modest client beside a pile of large writes.
+ * and for a modest client beside a pile of large writes, unless distance needs them to overlap.
  *
  * <p>Not thread-safe.
  */

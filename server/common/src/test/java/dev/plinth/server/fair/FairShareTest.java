@@ -126,12 +126,34 @@ final class FairShareTest {
             double machineLoad, String user, int mostAhead) {
         member.machineLoad = machineLoad;
         member.nanosPerCost = 20;
+        // Long pauses vary enough that the calls meet each stage of a large write.
+        Load polite = member.new Load(SMALL, 90 * MILLI).on(main.connection("", "polite"), 1);
+        member.run(SECOND);
         Load hog = hog(main, user, LARGE, 1, 64);
-        Load polite = polite(main);
         measure(8 * SECOND, hog, polite);
         long oneCall = member.nanosPerCost * LARGE;
-        assertThat(polite.p99())
-                .isBetween((mostAhead - 1) * oneCall, mostAhead * oneCall + 4 * MILLI);
+        assertThat(polite.p99()).isBetween((mostAhead - 1) * oneCall, mostAhead * oneCall + MILLI);
+        assertThat(hog.use(MEASURED)).isGreaterThan(0.8);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"400000, 1", "400000, 5", "400000, 10", "1000000, 2", "1000000, 30"})
+    void largeWritesKeepTheirRateBesideAPoliteClientAtAnyDistance(long bytes, long millis) {
+        member.distanceNanos = () -> millis * MILLI;
+        Load hog = hog(main, "", Costs.ofWrite(bytes), 1, 64);
+        Load polite = polite(main);
+        measure(4 * SECOND, hog, polite);
+        assertThat(hog.use(MEASURED)).isGreaterThan(0.8);
+    }
+
+    @Test
+    void largeWritesRegainTheirRateAfterTheLeaderHasMovedAway() {
+        Load polite = polite(main);
+        member.run(SECOND);
+        Load hog = hog(main, "", LARGE, 1, 64);
+        member.run(2 * SECOND);
+        member.distanceNanos = () -> 10 * MILLI;
+        measure(9 * SECOND, hog, polite);
         assertThat(hog.use(MEASURED)).isGreaterThan(0.8);
     }
 
