@@ -62,7 +62,7 @@ public final class SlowCalls {
     private final Log log;
     private final RequestSeconds seconds;
     private final Allowance traces = new Allowance(LINES_PER_SECOND_MAX, LINES_IN_A_ROW_MAX);
-    private final Allowance warnings = new Allowance(LINES_PER_SECOND_MAX, LINES_IN_A_ROW_MAX);
+    private final Allowance warnings;
     private final Allowance heldBack = new Allowance(HELD_BACK_PER_SECOND_MAX, 1);
     private volatile @Nullable CallRecord record;
 
@@ -94,6 +94,9 @@ public final class SlowCalls {
         this.clock = clock;
         this.thresholdNanos = thresholdNanos;
         this.log = log;
+        // An operator who sets such a low threshold wants to see whole bursts.
+        int inARow = thresholdNanos < TRACE_NANOS ? LINES_PER_SECOND_MAX : LINES_IN_A_ROW_MAX;
+        this.warnings = new Allowance(LINES_PER_SECOND_MAX, inARow);
     }
 
     /** Passes reads and writes on to a record, which adds the field {@code breakdown} to lines. */

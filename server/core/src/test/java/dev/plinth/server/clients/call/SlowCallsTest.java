@@ -121,6 +121,17 @@ class SlowCallsTest {
     }
 
     @Test
+    void lowThresholdShowsAWholeBurst() {
+        SlowCalls all = new SlowCalls(TestClock.ofNanos(() -> now), 1, new Metrics(), log.log());
+        FakeCall call = new FakeCall(KVGrpc.getPutMethod());
+        now = MILLI;
+        for (int i = 0; i < 2 * SlowCalls.LINES_PER_SECOND_MAX; i++) {
+            all.responded(call, null, null, Status.OK, 0, 0, 0, 0);
+        }
+        assertThat(log.text().lines()).hasSize(SlowCalls.LINES_PER_SECOND_MAX);
+    }
+
+    @Test
     void callsThatWereHeldBackLeaveTheLinesToOthers() {
         FakeCall greedy = new FakeCall(KVGrpc.getPutMethod());
         for (now = 1000 * MILLI; now < 1999 * MILLI; now += MILLI) {
