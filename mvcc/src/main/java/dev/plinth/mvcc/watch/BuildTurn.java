@@ -3,6 +3,8 @@ package dev.plinth.mvcc.watch;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
 import java.util.function.IntSupplier;
 
 /**
@@ -13,6 +15,9 @@ import java.util.function.IntSupplier;
 public final class BuildTurn {
     /** A hub that does not come for its turn may have been closed, so it loses its place. */
     static final long CLAIM_NANOS = 1_000_000_000L;
+
+    /** Ordinary commits end sooner, so they cost no hub its round. */
+    private static final long LOCK_WAIT_MILLIS = 10;
 
     private final SequencedSet<Runnable> waiters = new LinkedHashSet<>();
     private final Semaphore rounds;
@@ -46,6 +51,26 @@ public final class BuildTurn {
         } finally {
             rounds.release();
         }
+    }
+
+    /**
+     * Takes a hub's lock within a round. A commit can hold that lock for seconds, so this gives up
+     * if another hub needs the permit. The round must then end and drop what it has read.
+     */
+    boolean lockInRound(Lock lock) {
+        if (lock.tryLock()) {
+            return true;
+        }
+        try {
+            do {
+                if (lock.tryLock(LOCK_WAIT_MILLIS, TimeUnit.MILLISECONDS)) {
+                    return true;
+                }
+            } while (!rounds.hasQueuedThreads());
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+        return false;
     }
 
     /**

@@ -419,33 +419,50 @@ public final class WatchHub {
                 : longRevisions.turn().inRound(() -> readAndServe(round, wanted, from));
     }
 
+    /** A round that does not get the lock returns 1, so that another one follows. */
     private int readAndServe(List<Watcher> round, WatcherIndex chosen, long from) {
+        BuildTurn turn = longRevisions.turn();
         WatcherIndex wanted = chosen;
         History.Slice slice = readIntact(from, wanted, commitBytesMax);
         while (slice == null) {
-            if (!narrow(round, wanted, from)) {
-                return postpone(round, from);
+            if (!turn.lockInRound(lock)) {
+                return 1;
             }
-            wanted = indexOf(round);
-            slice = readIntact(from, wanted, commitBytesMax);
+            boolean isNarrower;
+            try {
+                isNarrower = narrow(round, wanted, from);
+                wanted = indexOf(round);
+            } finally {
+                lock.unlock();
+            }
+            if (!isNarrower && postpone(round, wanted, from)) {
+                return round.size();
+            }
+            slice = isNarrower ? readIntact(from, wanted, commitBytesMax) : lost(from);
         }
-        return serveRound(round, wanted, slice);
+        if (!turn.lockInRound(lock)) {
+            return 1;
+        }
+        try {
+            return serveRound(round, wanted, slice);
+        } finally {
+            lock.unlock();
+        }
     }
 
-    /** Lets the watchers of a long revision wait, unless it can never be sent. */
-    private int postpone(List<Watcher> round, long from) {
-        WatcherIndex wanted = indexOf(round);
+    /** Lets the watchers of a long revision wait. Returns false if it can never be sent. */
+    private boolean postpone(List<Watcher> round, WatcherIndex wanted, long from) {
         long bytesMax = revisionBytesMax.getAsLong();
         try {
             long bytes = history.heapBytesOf(from, wanted::wants, bytesMax);
             if (bytes <= bytesMax) {
                 longRevisions.add(new LongRevisions.Wait(round, from, bytes));
-                return round.size();
+                return true;
             }
         } catch (DatabaseException.Corrupted _) {
             // The database has told its listener.
         }
-        return serveRound(round, wanted, lost(from));
+        return false;
     }
 
     private int serveLongRevision(long nowNanos) {
@@ -500,25 +517,20 @@ public final class WatchHub {
     /**
      * Leaves about half of the intervals in a round whose first revision has too many events, so
      * that nobody waits or is cancelled for the events of another. Of a single interval, it leaves
-     * the watchers with the same filters. Returns false if all want the same events.
+     * the watchers with the same filters. Returns false if all want the same events. Call this with
+     * the lock held.
      */
-    private boolean narrow(List<Watcher> round, WatcherIndex wanted, long from) {
-        lock.lock();
-        try {
-            int before = round.size();
-            round.removeIf(watcher -> watcher.next != from);
-            List<WatcherGroup> groups = round.stream().map(wanted::groupOf).distinct().toList();
-            List<WatcherGroup> kept = groups.subList(0, (groups.size() + 1) / 2);
-            round.removeIf(watcher -> !kept.contains(wanted.groupOf(watcher)));
-            if (groups.size() == 1) {
-                Watcher first = round.getFirst();
-                round.removeIf(
-                        each -> each.noPut != first.noPut || each.noDelete != first.noDelete);
-            }
-            return round.size() < before;
-        } finally {
-            lock.unlock();
+    private static boolean narrow(List<Watcher> round, WatcherIndex wanted, long from) {
+        int before = round.size();
+        round.removeIf(watcher -> watcher.next != from);
+        List<WatcherGroup> groups = round.stream().map(wanted::groupOf).distinct().toList();
+        List<WatcherGroup> kept = groups.subList(0, (groups.size() + 1) / 2);
+        round.removeIf(watcher -> !kept.contains(wanted.groupOf(watcher)));
+        if (groups.size() == 1) {
+            Watcher first = round.getFirst();
+            round.removeIf(each -> each.noPut != first.noPut || each.noDelete != first.noDelete);
         }
+        return round.size() < before;
     }
 
     private WatcherIndex indexOf(List<Watcher> round) {

@@ -1,0 +1,121 @@
+package dev.plinth.mvcc.watch;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Two hubs share one permit to read history, and the lock of one is held, as by a long commit. */
+class BusyHubTest {
+    private static final long ID = 1;
+    private static final long REVISION = 2;
+    private static final byte[] KEY = {'k'};
+
+    private final Semaphore rounds = new Semaphore(1, true);
+    private final BuildTurn turn = new BuildTurn(rounds);
+
+    /** A store with one revision, and a watcher that needs it. Reads wait for {@link #mayRead}. */
+    private final class Tenant implements History {
+        final CompletableFuture<Boolean> isReading = new CompletableFuture<>();
+        final CompletableFuture<Boolean> mayRead = new CompletableFuture<>();
+        final RecordingSink sink = new RecordingSink(100);
+        final WatchHub hub = new WatchHub(this, REVISION);
+        private final long eventBytes;
+
+        Tenant(long eventBytes) {
+            this.eventBytes = eventBytes;
+            hub.limitEvents(500, () -> 100_000);
+            hub.shareHeap(turn, _ -> true);
+            var _ = hub.open(sink).watch(new WatchRequest(ID, KEY, null, REVISION, false, false));
+        }
+
+        @Override
+        public Slice read(
+                long from, Predicate<byte[]> wanted, int eventsMax, long bytesMax, int scannedMax) {
+            isReading.complete(true);
+            var _ = mayRead.join();
+            return new Slice(List.of(WatchEvent.delete(KEY, REVISION)), REVISION, 0);
+        }
+
+        @Override
+        public @Nullable Slice readWithin(
+                long from,
+                Filter wanted,
+                int eventsMax,
+                long bytesMax,
+                int scannedMax,
+                long revisionBytesMax) {
+            Slice slice = read(from, _ -> true, eventsMax, bytesMax, scannedMax);
+            return eventBytes > revisionBytesMax ? null : slice;
+        }
+
+        @Override
+        public long heapBytesOf(long revision, Filter wanted, long bytesMax) {
+            return eventBytes;
+        }
+
+        List<Long> catchUp() {
+            int moved;
+            do {
+                moved = hub.doWork(0);
+            } while (moved > 0);
+            return sink.revisions(ID);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {100, 1000})
+    void hubThatWaitsForItsLockLeavesThePermitToAnother(long eventBytes) throws Exception {
+        Tenant busy = new Tenant(eventBytes);
+        Tenant other = new Tenant(100);
+        other.mayRead.complete(true);
+
+        try (ExecutorService syncers = Executors.newCachedThreadPool()) {
+            Future<List<Long>> late = syncers.submit(busy::catchUp);
+            var _ = busy.isReading.get(20, SECONDS);
+            busy.hub.lock();
+            try {
+                busy.mayRead.complete(true);
+                assertThat(syncers.submit(other::catchUp).get(20, SECONDS))
+                        .containsExactly(REVISION);
+            } finally {
+                busy.hub.unlock();
+            }
+            assertThat(late.get(20, SECONDS)).containsExactly(REVISION);
+        }
+        assertThat(rounds.availablePermits()).isOne();
+    }
+
+    @Test
+    void roundWaitsForTheLockWhileNoOtherHubNeedsThePermit() {
+        assertThat(turn.inRound(() -> turn.lockInRound(new SlowLock()) ? 1 : 0)).isOne();
+    }
+
+    /** Is free at the third wait. */
+    @SuppressWarnings("serial")
+    private static final class SlowLock extends ReentrantLock {
+        private int waits;
+
+        @Override
+        public boolean tryLock() {
+            return false;
+        }
+
+        @Override
+        public boolean tryLock(long time, TimeUnit unit) {
+            return ++waits == 3;
+        }
+    }
+}
