@@ -113,11 +113,14 @@ class SlowCallsTest {
     @Test
     void batchOfSlowCallsCausesOnlyAFewLines() {
         FakeCall call = new FakeCall(KVGrpc.getPutMethod());
-        now = 150 * MILLI;
+        now = 400 * MILLI;
         for (int i = 0; i < SlowCalls.LINES_PER_SECOND_MAX; i++) {
             calls.responded(call, null, null, Status.OK, 0, 0, 0, 0);
         }
-        assertThat(log.text().lines()).hasSize(SlowCalls.LINES_IN_A_ROW_MAX);
+        assertThat(log.text().lines().filter(line -> line.contains("trace[0] put")).count())
+                .isEqualTo(SlowCalls.LINES_IN_A_ROW_MAX);
+        assertThat(log.text().lines().filter(line -> line.contains("request stats")).count())
+                .isEqualTo(SlowCalls.LINES_IN_A_ROW_MAX);
     }
 
     @Test
