@@ -1,6 +1,7 @@
 package dev.plinth.pagestore;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -11,12 +12,15 @@ import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -28,6 +32,9 @@ class WriteBehindTest {
 
     /** The length of each range whose writing was waited for. */
     private final List<Long> written = new ArrayList<>();
+
+    /** The length of each call that wrote to the page cache. */
+    private final List<Long> cached = new ArrayList<>();
 
     private boolean isFailing;
     private final Database database = open();
@@ -53,6 +60,9 @@ class WriteBehindTest {
                         }
                         written.add((Long) arguments[1]);
                     }
+                    if (method.getName().startsWith("pwrite")) {
+                        cached.add(bytesOf(arguments[0]));
+                    }
                     try {
                         Object result = method.invoke(target, arguments);
                         return result instanceof DiskFile file
@@ -64,6 +74,12 @@ class WriteBehindTest {
                 };
         return type.cast(
                 Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
+    }
+
+    private static long bytesOf(Object source) {
+        return source instanceof List<?> sources
+                ? sources.stream().mapToLong(WriteBehindTest::bytesOf).sum()
+                : ((MemorySegment) source).byteSize();
     }
 
     private void put(long bytes) {
@@ -92,6 +108,20 @@ class WriteBehindTest {
         }
         assertThat(database.writeBehind()).isFalse();
         assertThat(database.checkpoint().advanced()).isTrue();
+    }
+
+    /** Linux would write back the bytes of a longer call all at once. */
+    @Test
+    void noCallPutsMoreThanAPieceIntoThePageCache() {
+        byte[] value = new byte[Math.toIntExact(10 * PIECE + 77)];
+        new Random(1).nextBytes(value);
+        cached.clear();
+        database.update(write -> write.createBucketIfMissing(NAME).put(NAME, value));
+        assertThat(cached).hasSizeBetween(11, 13).allMatch(bytes -> bytes <= PIECE);
+        try (ReadTransaction read = database.beginRead()) {
+            MemorySegment stored = requireNonNull(requireNonNull(read.bucket(NAME)).get(NAME));
+            assertThat(stored.toArray(ValueLayout.JAVA_BYTE)).isEqualTo(value);
+        }
     }
 
     @Test

@@ -31,6 +31,8 @@ public final class CommitBuffer {
     /** How much to write before telling the device to start on it. */
     private static final long PIECE_BYTES = 1 << 20;
 
+    private static final long PART_BYTES = UnsyncedRuns.BEHIND_PIECE_BYTES;
+
     private static final int ALIGNMENT = 4096;
 
     private final int pageSize;
@@ -183,12 +185,8 @@ public final class CommitBuffer {
         while (from < runs) {
             int to = gather(order, from, pieces);
             long position = position(order, from);
-            if (pieces.size() == 1) {
-                file.pwrite(pieces.getFirst(), position);
-            } else {
-                file.pwritev(pieces, position);
-            }
-            calls++;
+            calls +=
+                    startEarly ? write(file, pieces, position) : writeInParts(file, pieces, position);
             for (int i = 0; i < pieces.size(); i++) {
                 waiting += pieces.get(i).byteSize();
             }
@@ -202,6 +200,43 @@ public final class CommitBuffer {
             }
         }
         return calls;
+    }
+
+    /** Returns the number of calls. */
+    private static int write(DiskFile file, List<MemorySegment> pieces, long position)
+            throws IOException {
+        if (pieces.size() == 1) {
+            file.pwrite(pieces.getFirst(), position);
+        } else if (!pieces.isEmpty()) {
+            file.pwritev(pieces, position);
+        }
+        return pieces.isEmpty() ? 0 : 1;
+    }
+
+    /**
+     * Linux may cache all the bytes of a call as one unit (a folio), and writes a unit back only as
+     * a whole. So no call may be longer than a piece that is written behind.
+     */
+    private static int writeInParts(DiskFile file, List<MemorySegment> pieces, long position)
+            throws IOException {
+        List<MemorySegment> part = new ArrayList<>();
+        int calls = 0;
+        long start = position;
+        long end = position;
+        for (MemorySegment piece : pieces) {
+            for (long offset = 0; offset < piece.byteSize(); ) {
+                long length = Math.min(piece.byteSize() - offset, PART_BYTES - end % PART_BYTES);
+                part.add(piece.asSlice(offset, length));
+                offset += length;
+                end += length;
+                if (end % PART_BYTES == 0) {
+                    calls += write(file, part, start);
+                    part.clear();
+                    start = end;
+                }
+            }
+        }
+        return calls + write(file, part, start);
     }
 
     /** Before the first write, so that the file keeps its last state. */
