@@ -25,8 +25,7 @@ final class Guard {
     private static final long NANOS_MIN = 1_000_000_000;
     private static final long NANOS_MAX = 30_000_000_000L;
 
-    private volatile boolean isOn;
-    private long endNanos;
+    private final TimedFlag on = new TimedFlag();
 
     /** Counts the periods in which it is on. */
     private long period;
@@ -37,26 +36,22 @@ final class Guard {
 
     private List<Party> usedElsewhere = List.of();
 
-    private boolean isShared;
-    private long sharedEndNanos;
-
-    private boolean hasPile;
-    private long pileEndNanos;
-    private boolean hasPileVictim;
-    private long pileVictimEndNanos;
+    private final TimedFlag shared = new TimedFlag();
+    private final TimedFlag pile = new TimedFlag();
+    private final TimedFlag pileVictim = new TimedFlag();
 
     boolean isOn() {
-        return isOn;
+        return on.isSet();
     }
 
     /** Whether several keyspaces are in use. */
     boolean isShared() {
-        return isShared;
+        return shared.isSet();
     }
 
     /** Whether large writes pile up while a client that asks for little is active. */
     boolean hasPileVictim() {
-        return hasPile && hasPileVictim;
+        return pile.isSet() && pileVictim.isSet();
     }
 
     /**
@@ -72,12 +67,12 @@ final class Guard {
         long othersLoad = user.load - connection.load;
         // Long enough for its next call.
         long nanos = Math.clamp(2 * (now - connection.lastNanos), NANOS_MIN, NANOS_MAX);
-        boolean isCounted = isOn && connection.lightPeriod == period;
+        boolean isCounted = isOn() && connection.lightPeriod == period;
         Party keyspace = connection.above(Party.KEYSPACE);
         if (allLoad > keyspace.load) {
-            share(nanos, now);
+            shared.keepUntil(now + nanos);
         } else if (isAnotherUsedElsewhere(keyspace)) {
-            share(NANOS_MIN, now);
+            shared.keepUntil(now + NANOS_MIN);
         }
         if (peak < Costs.LARGE) {
             sparePileVictim(nanos, now);
@@ -98,23 +93,17 @@ final class Guard {
             // It has only begun its work a moment later than its equals.
             connection.lightPeriod = 0;
             lightConnections--;
-            isOn = lightConnections > 0 || hasOtherReason;
+            if (lightConnections == 0 && !hasOtherReason) {
+                on.clear();
+            }
         }
         connection.lastNanos = now;
         user.lastNanos = now;
     }
 
-    private void share(long nanos, long now) {
-        if (!isShared || now + nanos - sharedEndNanos > 0) {
-            sharedEndNanos = now + nanos;
-        }
-        isShared = true;
-    }
-
     private void sparePileVictim(long nanos, long now) {
-        if (hasPile && (!hasPileVictim || now + nanos - pileVictimEndNanos > 0)) {
-            pileVictimEndNanos = now + nanos;
-            hasPileVictim = true;
+        if (pile.isSet()) {
+            pileVictim.keepUntil(now + nanos);
         }
     }
 
@@ -130,8 +119,7 @@ final class Guard {
 
     /** Call this when a large write finds no room. */
     void largeWritesPileUp(long now) {
-        hasPile = true;
-        pileEndNanos = now + NANOS_MIN;
+        pile.keepUntil(now + NANOS_MIN);
         raise(now);
     }
 
@@ -148,23 +136,18 @@ final class Guard {
     }
 
     private void keepOn(long nanos, long now) {
-        if (!isOn) {
+        if (!isOn()) {
             period++;
             lightConnections = 0;
             hasOtherReason = false;
-            endNanos = now + nanos;
-            isOn = true;
-        } else if (now + nanos - endNanos > 0) {
-            endNanos = now + nanos;
         }
+        on.keepUntil(now + nanos);
     }
 
     void review(long now) {
-        isShared &= now - sharedEndNanos < 0;
-        hasPile &= now - pileEndNanos < 0;
-        hasPileVictim &= now - pileVictimEndNanos < 0;
-        if (isOn && now - endNanos >= 0) {
-            isOn = false;
-        }
+        shared.review(now);
+        pile.review(now);
+        pileVictim.review(now);
+        on.review(now);
     }
 }

@@ -1,0 +1,32 @@
+package dev.plinth.server.fair;
+
+/** A fact that holds for a while. Guarded by the scheduler's lock, except for {@link #isSet}. */
+final class TimedFlag {
+    private volatile boolean isSet;
+    private long endNanos;
+
+    boolean isSet() {
+        return isSet;
+    }
+
+    /** Sets the flag until at least this time. */
+    void keepUntil(long nanos) {
+        if (!isSet) {
+            endNanos = nanos;
+            isSet = true;
+        } else if (nanos - endNanos > 0) {
+            endNanos = nanos;
+        }
+    }
+
+    void clear() {
+        isSet = false;
+    }
+
+    /** Clears the flag if its time is over. */
+    void review(long now) {
+        if (isSet && now - endNanos >= 0) {
+            clear();
+        }
+    }
+}
