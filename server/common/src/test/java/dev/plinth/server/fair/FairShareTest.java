@@ -132,7 +132,8 @@ final class FairShareTest {
         Load hog = hog(main, user, LARGE, 1, 64);
         measure(8 * SECOND, hog, polite);
         long oneCall = member.nanosPerCost * LARGE;
-        assertThat(polite.p99()).isBetween((mostAhead - 1) * oneCall, mostAhead * oneCall + MILLI);
+        assertThat(polite.p99())
+                .isBetween((mostAhead - 1) * (oneCall + MILLI), mostAhead * oneCall + MILLI);
         assertThat(hog.use(MEASURED)).isGreaterThan(0.8);
     }
 
