@@ -186,7 +186,9 @@ public final class CommitBuffer {
             int to = gather(order, from, pieces);
             long position = position(order, from);
             calls +=
-                    startEarly ? write(file, pieces, position) : writeInParts(file, pieces, position);
+                    startEarly
+                            ? write(file, pieces, position)
+                            : writeInParts(file, pieces, position);
             for (int i = 0; i < pieces.size(); i++) {
                 waiting += pieces.get(i).byteSize();
             }
