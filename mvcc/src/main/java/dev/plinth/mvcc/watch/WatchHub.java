@@ -55,6 +55,7 @@ public final class WatchHub {
 
     private final History history;
     private final ReentrantLock lock = new ReentrantLock();
+    private final RoundLock roundLock = new RoundLock(lock);
     private final WatcherIndex synced = new WatcherIndex();
     private final Laggards behind = new Laggards();
 
@@ -416,7 +417,7 @@ public final class WatchHub {
         long from = choose(round, wanted);
         return round.isEmpty()
                 ? 0
-                : longRevisions.turn().inRound(() -> readAndServe(round, wanted, from));
+                : roundLock.inRound(longRevisions.turn(), () -> readAndServe(round, wanted, from));
     }
 
     /** A round that does not get the lock returns 1, so that another one follows. */
@@ -425,7 +426,7 @@ public final class WatchHub {
         WatcherIndex wanted = chosen;
         History.Slice slice = readIntact(from, wanted, commitBytesMax);
         while (slice == null) {
-            if (!turn.lockInRound(lock)) {
+            if (!roundLock.tryLock(turn)) {
                 return 1;
             }
             boolean isNarrower;
@@ -440,7 +441,7 @@ public final class WatchHub {
             }
             slice = isNarrower ? readIntact(from, wanted, commitBytesMax) : lost(from);
         }
-        if (!turn.lockInRound(lock)) {
+        if (!roundLock.tryLock(turn)) {
             return 1;
         }
         try {

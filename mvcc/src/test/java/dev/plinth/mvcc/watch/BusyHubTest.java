@@ -1,5 +1,6 @@
 package dev.plinth.mvcc.watch;
 
+import static java.lang.Thread.State.WAITING;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -14,6 +15,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -28,8 +30,9 @@ class BusyHubTest {
 
     /** A store with one revision, and a watcher that needs it. Reads wait for {@link #mayRead}. */
     private final class Tenant implements History {
-        final CompletableFuture<Boolean> isReading = new CompletableFuture<>();
-        final CompletableFuture<Boolean> mayRead = new CompletableFuture<>();
+        volatile CompletableFuture<Boolean> isReading = new CompletableFuture<>();
+        volatile CompletableFuture<Boolean> mayRead = new CompletableFuture<>();
+        volatile boolean hasRead;
         final RecordingSink sink = new RecordingSink(100);
         final WatchHub hub = new WatchHub(this, REVISION);
         private final long eventBytes;
@@ -38,7 +41,11 @@ class BusyHubTest {
             this.eventBytes = eventBytes;
             hub.limitEvents(500, () -> 100_000);
             hub.shareHeap(turn, _ -> true);
-            var _ = hub.open(sink).watch(new WatchRequest(ID, KEY, null, REVISION, false, false));
+            watch(ID);
+        }
+
+        void watch(long id) {
+            var _ = hub.open(sink).watch(new WatchRequest(id, KEY, null, REVISION, false, false));
         }
 
         @Override
@@ -46,6 +53,7 @@ class BusyHubTest {
                 long from, Predicate<byte[]> wanted, int eventsMax, long bytesMax, int scannedMax) {
             isReading.complete(true);
             var _ = mayRead.join();
+            hasRead = true;
             return new Slice(List.of(WatchEvent.delete(KEY, REVISION)), REVISION, 0);
         }
 
@@ -73,6 +81,37 @@ class BusyHubTest {
             } while (moved > 0);
             return sink.revisions(ID);
         }
+
+        /** Returns how many rounds it takes to serve a watcher, or 10 if these are too few. */
+        int roundsDuringCommits(long id) throws Exception {
+            int count = 0;
+            while (sink.revisions(id).isEmpty() && count < 10) {
+                roundDuringCommit();
+                count++;
+            }
+            return count;
+        }
+
+        /** The commit outlasts any timed wait, and another hub needs the permit meanwhile. */
+        private void roundDuringCommit() throws Exception {
+            isReading = new CompletableFuture<>();
+            mayRead = new CompletableFuture<>();
+            hasRead = false;
+            Thread syncer = Thread.ofPlatform().start(() -> hub.doWork(0));
+            var _ = isReading.get(20, SECONDS);
+            Thread other = Thread.ofPlatform().start(() -> turn.inRound(() -> 0));
+            hub.lock();
+            try {
+                mayRead.complete(true);
+                while (syncer.isAlive() && !(hasRead && syncer.getState() == WAITING)) {
+                    Thread.onSpinWait();
+                }
+            } finally {
+                hub.unlock();
+            }
+            syncer.join();
+            other.join();
+        }
     }
 
     @ParameterizedTest
@@ -95,6 +134,19 @@ class BusyHubTest {
             }
             assertThat(late.get(20, SECONDS)).containsExactly(REVISION);
         }
+        assertThat(rounds.availablePermits()).isOne();
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {100, 1000})
+    @Timeout(60)
+    void hubThatIsAlwaysBusyServesItsWatchersAndThenGivesWayAgain(long eventBytes)
+            throws Exception {
+        Tenant busy = new Tenant(eventBytes);
+        assertThat(busy.roundsDuringCommits(ID)).isEqualTo(3);
+
+        busy.watch(ID + 1);
+        assertThat(busy.roundsDuringCommits(ID + 1)).isEqualTo(3);
         assertThat(rounds.availablePermits()).isOne();
     }
 
