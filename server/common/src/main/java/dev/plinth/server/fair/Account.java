@@ -2,19 +2,16 @@ package dev.plinth.server.fair;
 
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.SequencedSet;
-import java.util.Set;
-import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
  * What runs and waits of one party in one lane, including the parties below it.
  *
  * <p>Siblings take turns by start-time fair queuing: each has a tag that grows by the cost of what
- * it starts, and the lowest tag is next. Tags grow only while somebody waits, so nobody pays later
- * for what it used alone, and a pause earns no credit.
+ * it starts, and they wait in a {@link Line}. Tags grow only while somebody waits, so nobody pays
+ * later for what it used alone, and a pause earns no credit.
  *
  * <p>Guarded by the scheduler's lock. The methods that change something begin at a connection.
  */
@@ -38,8 +35,12 @@ final class Account implements Comparable<Account> {
     /** What ran when the pause began. */
     long pausedCost;
 
+    long tag;
+
+    /** The cost of its next ticket when it joined its parent's line. */
+    long nextCost;
+
     private int busyChildren;
-    private long tag;
 
     /** Orders equal tags. */
     private long number;
@@ -50,7 +51,7 @@ final class Account implements Comparable<Account> {
     private long childNumbers;
 
     // Null until something waits.
-    private @Nullable NavigableSet<Account> waitingChildren;
+    private @Nullable Line waitingChildren;
     private @Nullable SequencedSet<Ticket> tickets;
 
     Account(Party party, @Nullable Account parent, Lane lane) {
@@ -114,14 +115,15 @@ final class Account implements Comparable<Account> {
         parent.count(runs, waits, cost);
     }
 
-    private NavigableSet<Account> waitingChildren() {
+    private Line waitingChildren() {
         if (waitingChildren == null) {
-            waitingChildren = new TreeSet<>();
+            waitingChildren = new Line();
         }
         return waitingChildren;
     }
 
     private void lineUp(Account child) {
+        child.nextCost = child.next().cost;
         child.number = childNumbers++;
         waitingChildren().add(child);
     }
@@ -165,14 +167,15 @@ final class Account implements Comparable<Account> {
         if (parent == null) {
             return;
         }
-        NavigableSet<Account> rivals = parent.waitingChildren();
-        long lowest = rivals.isEmpty() ? tag : Math.min(tag, rivals.first().tag);
-        long least = Math.max(parent.childTagMin, lowest);
+        Line rivals = parent.waitingChildren();
+        long least = Math.max(parent.childTagMin, rivals.lowestTag(tag));
+        long lead = Math.max(rivals.lead(), LEAD_MAX * Math.max(cost, window.cost()));
         parent.childTagMin = least;
         if (waiting > 0) {
+            rivals.starts(this, cost);
             rivals.remove(this);
         }
-        tag = Math.clamp(tag, least, least + LEAD_MAX * Math.max(cost, window.cost())) + cost;
+        tag = Math.clamp(tag, least, least + lead) + cost;
         if (waiting > 0) {
             parent.lineUp(this);
         }
@@ -191,7 +194,11 @@ final class Account implements Comparable<Account> {
         waitingBelow().forEach(child -> child.collectWaiting(all));
     }
 
-    Set<Account> waitingBelow() {
-        return waitingChildren == null ? Set.of() : waitingChildren;
+    List<Account> waitingBelow() {
+        return waitingChildren == null ? List.of() : waitingChildren.all();
+    }
+
+    int countWaitingBelow() {
+        return waitingChildren == null ? 0 : waitingChildren.size();
     }
 }

@@ -87,7 +87,7 @@ final class Pauses {
     /** All that flood, here and on other members, share the half. */
     private long length(Account keyspace, long tookNanos) {
         int flooding =
-                Objects.requireNonNull(keyspace.parent).waitingBelow().size()
+                Objects.requireNonNull(keyspace.parent).countWaitingBelow()
                         + (keyspace.waiting == 0 ? 1 : 0);
         double writers = flooding * (1 + otherMembers);
         // Any further time was distance, which keeps nothing busy.

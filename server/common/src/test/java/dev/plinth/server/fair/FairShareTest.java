@@ -58,6 +58,33 @@ final class FairShareTest {
         assertThat(hog.use(MEASURED)).isGreaterThan(0.95);
     }
 
+    /** Each of them is due a large write, and the polite client must not wait for them all. */
+    @ParameterizedTest
+    @CsvSource({"4096, false", "12000, false", "12000, true"})
+    void politeClientIsQuickBesideManyConnectionsOrUsers(long bytes, boolean areUsers) {
+        member.nanosPerCost = 20;
+        Load polite = member.new Load(Costs.ofWrite(bytes), 20 * MILLI);
+        var _ = polite.on(main.connection("", "polite"), 1);
+        member.run(SECOND);
+        Load hog = member.new Load(LARGE, 0);
+        for (int i = 0; i < 64; i++) {
+            var _ = hog.on(main.connection(areUsers ? "user" + i : "", i), 1);
+        }
+        measure(2 * SECOND, polite);
+        assertThat(polite.p99()).isLessThan(20 * MILLI);
+    }
+
+    @Test
+    void thousandsOfConnectionsWithSmallWritesDoNotStarveALargeOne() {
+        var _ = hog(main, "crowd", SMALL, 2000, 1);
+        var _ = polite(main);
+        Load rare = member.new Load(Costs.ofWrite(1_500_000), 200 * MILLI);
+        member.run(SECOND);
+        var _ = rare.on(main.connection("crowd", "rare"), 1);
+        member.run(SECOND / 2);
+        assertThat(rare.latencies).isNotEmpty();
+    }
+
     @ParameterizedTest
     @CsvSource({"10, 0", "50, 0", "1, 30"})
     void distanceAndUnevenDisksCostNoThroughput(long leastMillis, long moreMillis) {
