@@ -9,7 +9,7 @@ import java.util.function.IntSupplier;
  * would starve the hub's watchers. Only for the syncer's thread.
  */
 final class RoundLock {
-    /** Even, so that the rounds that wait alternate between the two kinds that a hub chooses. */
+    /** An even number, so that the hub's two kinds of rounds take turns at waiting. */
     private static final int DROPS_MAX = 2;
 
     private final Lock lock;
@@ -31,7 +31,12 @@ final class RoundLock {
         return moved;
     }
 
-    /** If this returns false, the round must end and drop what it has read. */
+    /** Call this when no watcher is behind, so that the next one's round gives way again. */
+    void forgetDrops() {
+        drops = 0;
+    }
+
+    /** May wait. If this returns false, the round must end and drop what it has read. */
     boolean tryLock(BuildTurn turn) {
         if (drops == DROPS_MAX) {
             lock.lock();

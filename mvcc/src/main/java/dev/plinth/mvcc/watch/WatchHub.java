@@ -415,9 +415,11 @@ public final class WatchHub {
         List<Watcher> round = new ArrayList<>();
         WatcherIndex wanted = new WatcherIndex();
         long from = choose(round, wanted);
-        return round.isEmpty()
-                ? 0
-                : roundLock.inRound(longRevisions.turn(), () -> readAndServe(round, wanted, from));
+        if (round.isEmpty()) {
+            roundLock.forgetDrops();
+            return 0;
+        }
+        return roundLock.inRound(longRevisions.turn(), () -> readAndServe(round, wanted, from));
     }
 
     /** A round that does not get the lock returns 1, so that another one follows. */

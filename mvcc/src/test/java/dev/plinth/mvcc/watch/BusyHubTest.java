@@ -36,16 +36,18 @@ class BusyHubTest {
         final RecordingSink sink = new RecordingSink(100);
         final WatchHub hub = new WatchHub(this, REVISION);
         private final long eventBytes;
+        private final WatchStream stream;
 
         Tenant(long eventBytes) {
             this.eventBytes = eventBytes;
             hub.limitEvents(500, () -> 100_000);
             hub.shareHeap(turn, _ -> true);
+            stream = hub.open(sink);
             watch(ID);
         }
 
         void watch(long id) {
-            var _ = hub.open(sink).watch(new WatchRequest(id, KEY, null, REVISION, false, false));
+            var _ = stream.watch(new WatchRequest(id, KEY, null, REVISION, false, false));
         }
 
         @Override
@@ -148,6 +150,19 @@ class BusyHubTest {
         busy.watch(ID + 1);
         assertThat(busy.roundsDuringCommits(ID + 1)).isEqualTo(3);
         assertThat(rounds.availablePermits()).isOne();
+    }
+
+    @Test
+    @Timeout(60)
+    void dropsOfACancelledWatcherDoNotCountForTheNextOne() throws Exception {
+        Tenant busy = new Tenant(100);
+        busy.roundDuringCommit();
+        busy.roundDuringCommit();
+        assertThat(busy.stream.cancel(ID)).isTrue();
+        assertThat(busy.catchUp()).isEmpty();
+
+        busy.watch(ID + 1);
+        assertThat(busy.roundsDuringCommits(ID + 1)).isEqualTo(3);
     }
 
     @Test
