@@ -185,13 +185,12 @@ public final class CommitBuffer {
         while (from < runs) {
             int to = gather(order, from, pieces);
             long position = position(order, from);
+            long length = position(order, to - 1) + bytes(run(order, to - 1)) - position;
             calls +=
-                    startEarly
+                    startEarly || position % PART_BYTES + length <= PART_BYTES
                             ? write(file, pieces, position)
                             : writeInParts(file, pieces, position);
-            for (int i = 0; i < pieces.size(); i++) {
-                waiting += pieces.get(i).byteSize();
-            }
+            waiting += length;
             pieces.clear();
             from = to;
             if (startEarly && waiting >= PIECE_BYTES && from < runs) {
