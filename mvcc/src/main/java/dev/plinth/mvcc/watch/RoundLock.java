@@ -31,7 +31,7 @@ final class RoundLock {
         return moved;
     }
 
-    /** Call this when no watcher is behind, so that the next one's round gives way again. */
+    /** Call this when no watcher is behind, so that the next laggard's round gives way again. */
     void forgetDrops() {
         drops = 0;
     }

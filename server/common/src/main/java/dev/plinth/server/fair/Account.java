@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Guarded by the scheduler's lock. The methods that change something begin at a connection.
  */
 final class Account implements Comparable<Account> {
-    /** How many windows or calls a tag may be ahead of the others, which then catch up. */
+    /**
+     * How many windows or calls a tag may be ahead of the others, which then catch up. Overtaking
+     * allows more ({@link Line#lead}).
+     */
     private static final int LEAD_MAX = 4;
 
     final Party party;
@@ -37,7 +40,7 @@ final class Account implements Comparable<Account> {
 
     long tag;
 
-    /** The cost of its next ticket when it joined its parent's line. */
+    /** The cost of its next ticket, while it is in its parent's line. */
     long nextCost;
 
     private int busyChildren;
@@ -123,7 +126,6 @@ final class Account implements Comparable<Account> {
     }
 
     private void lineUp(Account child) {
-        child.nextCost = child.next().cost;
         child.number = childNumbers++;
         waitingChildren().add(child);
     }
@@ -154,12 +156,27 @@ final class Account implements Comparable<Account> {
         tickets.add(ticket);
         ticket.isWaiting = true;
         count(0, 1, 0);
+        updateNextCost();
     }
 
     void dequeue(Ticket ticket) {
         Objects.requireNonNull(tickets).remove(ticket);
         ticket.isWaiting = false;
         count(0, -1, 0);
+        updateNextCost();
+    }
+
+    private void updateNextCost() {
+        if (parent == null) {
+            return;
+        }
+        long cost = waiting > 0 ? next().cost : nextCost;
+        if (cost != nextCost) {
+            parent.waitingChildren().remove(this);
+            nextCost = cost;
+            parent.waitingChildren().add(this);
+        }
+        parent.updateNextCost();
     }
 
     /** Advances the tags for a ticket that starts while some wait. */

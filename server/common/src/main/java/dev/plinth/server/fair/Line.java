@@ -9,14 +9,13 @@ import java.util.TreeSet;
  * The children of an {@link Account} that wait. The one with the lowest tag is next.
  *
  * <p>By that rule alone, a client with a few small calls would wait until each of many siblings has
- * made a large one. So a small ticket overtakes a large one if its tag is still the lower one after
- * both have started. Those that overtake may together cost as much as the large one, so that any
- * number of them cannot starve it.
+ * made a large one. So a small ticket overtakes a large one if it would end with the lower tag.
+ * Those that overtake may together cost as much as the large one, so they cannot starve it.
  *
- * <p>Guarded by the scheduler's lock. A child's tag must not change while it is in the line.
+ * <p>Guarded by the scheduler's lock. Take a child out before its tag or next cost changes.
  */
 final class Line {
-    // By the cost of the child's next ticket when it joined.
+    // By the cost of the child's next ticket.
     private final NavigableSet<Account> small = new TreeSet<>();
     private final NavigableSet<Account> large = new TreeSet<>();
 
@@ -35,7 +34,7 @@ final class Line {
         return child.nextCost < Window.COST_MIN ? small : large;
     }
 
-    /** One child must wait. */
+    /** The line must not be empty. */
     Account first() {
         if (small.isEmpty() || large.isEmpty()) {
             return small.isEmpty() ? large.first() : small.first();
@@ -50,7 +49,7 @@ final class Line {
 
     /** Call this when a ticket of a child in the line starts, before its tag grows. */
     void starts(Account child, long cost) {
-        if (large.isEmpty() || child.nextCost >= Window.COST_MIN) {
+        if (large.isEmpty() || cost >= Window.COST_MIN) {
             overtakingCost = 0;
         } else if (child.compareTo(large.first()) > 0) {
             overtakingCost += cost;
