@@ -91,6 +91,35 @@ final class SchedulerTest {
         assertThat(write(other, 1).state).isEqualTo(State.RUNS);
     }
 
+    /** Returns the first one, which runs. */
+    private Work largeWritesOfManyConnections() {
+        Work first = write(hog, HUGE / 2);
+        for (int i = 2; i < 64; i++) {
+            var _ = write(main.connection("hog", i), first.size);
+        }
+        return first;
+    }
+
+    @Test
+    void aFewSmallWritesDoNotWaitUntilALargeOneEnds() {
+        var _ = largeWritesOfManyConnections();
+        assertThat(write(main.connection("hog", "a"), 16_000).state).isEqualTo(State.RUNS);
+        assertThat(write(main.connection("hog", "b"), 16_000).state).isEqualTo(State.RUNS);
+        assertThat(write(main.connection("hog", "c"), 16_000).state).isEqualTo(State.WAITS);
+    }
+
+    @Test
+    void smallWriteOvertakesOnceTheLargeOneBeforeItIsCancelled() {
+        Work running = largeWritesOfManyConnections();
+        Party mixed = main.connection("hog", "mixed");
+        Work large = write(mixed, running.size);
+        Work small = write(mixed, 16_000);
+        large.leave(false);
+        assertThat(small.state).isEqualTo(State.WAITS);
+        running.leave(true);
+        assertThat(small.state).isEqualTo(State.RUNS);
+    }
+
     @Test
     void connectionThatBeginsAMomentAfterItsEqualIsNoVictim() {
         Party twin = main.connection("hog", 2);
