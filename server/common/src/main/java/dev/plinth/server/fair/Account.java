@@ -22,6 +22,9 @@ final class Account implements Comparable<Account> {
      */
     private static final int LEAD_MAX = 4;
 
+    /** So few that a crowd of small ones gains little by passing the line. */
+    private static final int FEW_WRITES = 4;
+
     final Party party;
     final @Nullable Account parent;
     final Lane lane;
@@ -95,6 +98,20 @@ final class Account implements Comparable<Account> {
         return waiting == 0
                 && !isPausing
                 && (hasRoom(cost, window) || (parent != null && parent.letsPass(cost, window)));
+    }
+
+    /**
+     * Beside many connections, no share of the window has room for a small write. It must not wait
+     * for a much larger one of its keyspace all the same, whose client may be slow to send it.
+     * Writes of one size never let each other pass, so a flood cannot escape its pause this way.
+     */
+    boolean fitsBesideLargeWrites(long cost) {
+        if (lane != Lane.WRITES || cost >= Costs.LARGE || isBusy()) {
+            return false;
+        }
+        Account keyspace = party.above(Party.KEYSPACE).account(lane);
+        return keyspace.running < FEW_WRITES
+                && keyspace.runningCost >= Math.max(Costs.LARGE, FEW_WRITES * cost);
     }
 
     /** Counts tickets that begin (1) or cease (-1) to run and to wait. */

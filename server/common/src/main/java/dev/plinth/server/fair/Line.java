@@ -3,77 +3,123 @@ package dev.plinth.server.fair;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The children of an {@link Account} that wait. The one with the lowest tag is next.
  *
  * <p>By that rule alone, a client with a few small calls would wait until each of many siblings has
- * made a large one. So a small ticket overtakes a large one if it would end with the lower tag.
- * Those that overtake may together cost as much as the large one, so they cannot starve it.
+ * made a large one. So a ticket overtakes one of a higher size class if it would end with the lower
+ * tag. Those that overtake may together cost as much as the larger one, so they cannot starve it.
  *
  * <p>Guarded by the scheduler's lock. Take a child out before its tag or next cost changes.
  */
 final class Line {
-    // By the cost of the child's next ticket.
-    private final NavigableSet<Account> small = new TreeSet<>();
-    private final NavigableSet<Account> large = new TreeSet<>();
+    /** The lowest cost in each size class. */
+    private static final long[] CLASS_COSTS = {0, Window.COST_MIN, Costs.LARGE, 4 * Costs.LARGE};
 
-    /** The cost of the small tickets that have overtaken since a large one started. */
+    /** The children, by the size class of their next ticket. */
+    private final List<NavigableSet<Account>> classes = new ArrayList<>(CLASS_COSTS.length);
+
+    /** The cost of the tickets that have overtaken since a larger one started in its turn. */
     private long overtakingCost;
 
+    Line() {
+        while (classes.size() < CLASS_COSTS.length) {
+            classes.add(new TreeSet<>());
+        }
+    }
+
+    private static int classOf(long cost) {
+        int index = CLASS_COSTS.length - 1;
+        while (cost < CLASS_COSTS[index]) {
+            index--;
+        }
+        return index;
+    }
+
     void add(Account child) {
-        setOf(child).add(child);
+        classes.get(classOf(child.nextCost)).add(child);
     }
 
     void remove(Account child) {
-        setOf(child).remove(child);
+        classes.get(classOf(child.nextCost)).remove(child);
     }
 
-    private NavigableSet<Account> setOf(Account child) {
-        return child.nextCost < Window.COST_MIN ? small : large;
+    private @Nullable Account headOf(int sizeClass) {
+        NavigableSet<Account> children = classes.get(sizeClass);
+        return children.isEmpty() ? null : children.first();
+    }
+
+    /** The child with the lowest tag in this class and those above it. */
+    private @Nullable Account dueFrom(int sizeClass) {
+        Account due = null;
+        for (int i = sizeClass; i < classes.size(); i++) {
+            Account head = headOf(i);
+            if (head != null && (due == null || head.compareTo(due) < 0)) {
+                due = head;
+            }
+        }
+        return due;
     }
 
     /** The line must not be empty. */
     Account first() {
-        if (small.isEmpty() || large.isEmpty()) {
-            return small.isEmpty() ? large.first() : small.first();
+        Account due = Objects.requireNonNull(dueFrom(0));
+        if (overtakingCost >= due.nextCost) {
+            return due;
         }
-        Account quick = small.first();
-        Account slow = large.first();
-        boolean overtakes =
-                overtakingCost < slow.nextCost
-                        && quick.tag + quick.nextCost < slow.tag + slow.nextCost;
-        return overtakes || quick.compareTo(slow) < 0 ? quick : slow;
+        Account first = due;
+        for (int i = classOf(due.nextCost) - 1; i >= 0; i--) {
+            Account head = headOf(i);
+            if (head != null && head.tag + head.nextCost < first.tag + first.nextCost) {
+                first = head;
+            }
+        }
+        return first;
     }
 
     /** Call this when a ticket of a child in the line starts, before its tag grows. */
     void starts(Account child, long cost) {
-        if (large.isEmpty() || cost >= Window.COST_MIN) {
-            overtakingCost = 0;
-        } else if (child.compareTo(large.first()) > 0) {
+        int sizeClass = classOf(cost);
+        Account larger = dueFrom(sizeClass + 1);
+        if (larger != null && child.compareTo(larger) > 0) {
             overtakingCost += cost;
+        } else if (larger == null || sizeClass > 0) {
+            overtakingCost = 0;
         }
     }
 
     /** The lowest of the tags in the line and this one. */
     long lowestTag(long tag) {
-        long lowest = small.isEmpty() ? tag : Math.min(tag, small.first().tag);
-        return large.isEmpty() ? lowest : Math.min(lowest, large.first().tag);
+        Account due = dueFrom(0);
+        return due == null ? tag : Math.min(tag, due.tag);
     }
 
     /** How far a tag can get ahead by overtaking. */
     long lead() {
-        return large.isEmpty() ? 0 : large.first().nextCost;
+        for (int i = classes.size() - 1; i > 0; i--) {
+            Account head = headOf(i);
+            if (head != null) {
+                return head.nextCost;
+            }
+        }
+        return 0;
     }
 
     int size() {
-        return small.size() + large.size();
+        int size = 0;
+        for (int i = 0; i < classes.size(); i++) {
+            size += classes.get(i).size();
+        }
+        return size;
     }
 
     List<Account> all() {
-        List<Account> all = new ArrayList<>(small);
-        all.addAll(large);
+        List<Account> all = new ArrayList<>();
+        classes.forEach(all::addAll);
         return all;
     }
 }

@@ -33,9 +33,6 @@ public final class Scheduler {
     /** One write is being copied while the other is synced. */
     private static final int WRITES_MIN = 2;
 
-    /** So few that a crowd of small ones gains little by passing the line. */
-    private static final int FEW_WRITES = 4;
-
     private static final long IDLE_NANOS = 60_000_000_000L;
 
     /** How long a request that has its turn may take to arrive. Later, it needs another turn. */
@@ -158,7 +155,7 @@ public final class Scheduler {
                     skips
                             || (!guard.isOn() && all.waiting == 0)
                             || account.letsPass(cost, window)
-                            || fitsBesideLargeWrites(account, all, cost);
+                            || account.fitsBesideLargeWrites(cost);
             if (connection.above(Party.KEYSPACE).isGone() || (!starts && isFull(account, all))) {
                 return Ticket.Entry.REFUSED;
             }
@@ -175,18 +172,6 @@ public final class Scheduler {
             window.heldBack();
             return Ticket.Entry.WAITING;
         }
-    }
-
-    /**
-     * Beside many connections, no share of the window has room for a small write. It must not wait
-     * for a large one all the same, whose client may be slow to send it.
-     */
-    private static boolean fitsBesideLargeWrites(Account connection, Account all, long cost) {
-        return connection.lane == Lane.WRITES
-                && cost < Window.COST_MIN
-                && connection.running + connection.waiting == 0
-                && all.running < FEW_WRITES
-                && all.runningCost >= Costs.LARGE;
     }
 
     private void lookForPile(Lane lane, long cost, long now) {

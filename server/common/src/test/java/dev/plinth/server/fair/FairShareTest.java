@@ -60,7 +60,7 @@ final class FairShareTest {
 
     /** Each of them is due a large write, and the polite client must not wait for them all. */
     @ParameterizedTest
-    @CsvSource({"4096, false", "12000, false", "12000, true"})
+    @CsvSource({"4096, false", "12000, false", "12000, true", "40000, false", "40000, true"})
     void politeClientIsQuickBesideManyConnectionsOrUsers(long bytes, boolean areUsers) {
         member.nanosPerCost = 20;
         Load polite = member.new Load(Costs.ofWrite(bytes), 20 * MILLI);
@@ -74,9 +74,21 @@ final class FairShareTest {
         assertThat(polite.p99()).isLessThan(20 * MILLI);
     }
 
-    @Test
-    void thousandsOfConnectionsWithSmallWritesDoNotStarveALargeOne() {
-        var _ = hog(main, "crowd", SMALL, 2000, 1);
+    @ParameterizedTest
+    @CsvSource({"4096, 100000", "200000, 1500000"})
+    void writeOfAnySizeOvertakesMuchLargerOnes(long bytes, long hogBytes) {
+        Load polite = member.new Load(Costs.ofWrite(bytes), 100 * MILLI);
+        var _ = polite.on(main.connection("", "polite"), 1);
+        member.run(SECOND);
+        var _ = hog(main, "", Costs.ofWrite(hogBytes), 64, 1);
+        measure(2 * SECOND, polite);
+        assertThat(polite.p99()).isLessThan(30 * MILLI);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"2000, 256", "500, 40000"})
+    void crowdWithSmallerWritesDoesNotStarveALargeOne(int connections, long bytes) {
+        var _ = hog(main, "crowd", Costs.ofWrite(bytes), connections, 1);
         var _ = polite(main);
         Load rare = member.new Load(Costs.ofWrite(1_500_000), 200 * MILLI);
         member.run(SECOND);

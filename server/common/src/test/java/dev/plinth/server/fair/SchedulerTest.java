@@ -109,6 +109,13 @@ final class SchedulerTest {
     }
 
     @Test
+    void mediumWriteStartsOnlyBesideMuchLargerOnes() {
+        var _ = largeWritesOfManyConnections();
+        assertThat(write(main.connection("hog", "a"), 200_000).state).isEqualTo(State.WAITS);
+        assertThat(write(main.connection("hog", "b"), 40_000).state).isEqualTo(State.RUNS);
+    }
+
+    @Test
     void smallWriteOvertakesOnceTheLargeOneBeforeItIsCancelled() {
         Work running = largeWritesOfManyConnections();
         Party mixed = main.connection("hog", "mixed");
