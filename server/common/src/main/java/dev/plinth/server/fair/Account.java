@@ -51,7 +51,7 @@ final class Account implements Comparable<Account> {
     /** Orders equal tags. */
     private long number;
 
-    /** The lowest tag that a child can have. */
+    /** The lowest tag with which a child can begin to wait. */
     private long childTagMin;
 
     private long childNumbers;
@@ -204,14 +204,16 @@ final class Account implements Comparable<Account> {
         Line rivals = parent.waitingChildren();
         long least = Math.max(parent.childTagMin, rivals.lowestTag(tag));
         long lead = Math.max(rivals.lead(), LEAD_MAX * Math.max(cost, window.cost()));
-        parent.childTagMin = least;
+        // A stream of newcomers would otherwise hold the lowest tag for ever, and starve the rest.
+        // At half the pace of the tags, a small newcomer still overtakes the large ones.
+        parent.childTagMin = least + cost / (2L * Math.max(1, parent.busyChildren));
         if (waiting > 0) {
             rivals.starts(this, cost);
             rivals.remove(this);
-        }
-        tag = Math.clamp(tag, least, least + lead) + cost;
-        if (waiting > 0) {
+            tag = Math.min(tag, least + lead) + cost;
             parent.lineUp(this);
+        } else {
+            tag = Math.clamp(tag, least, least + lead) + cost;
         }
         parent.charge(cost, window);
     }

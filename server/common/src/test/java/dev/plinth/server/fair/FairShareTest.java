@@ -98,6 +98,17 @@ final class FairShareTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"64, 400000, 150000", "64, 140000, 140000", "512, 20000, 200"})
+    void newConnectionsDoNotStarveALastingOne(int callers, long hogBytes, long bytes) {
+        Load hog = member.new Load(Costs.ofWrite(hogBytes), 0);
+        var _ = hog.onEach(() -> main.connection("", new Object()), callers);
+        Load lasting = hog(main, "", Costs.ofWrite(bytes), 1, 1);
+        measure(2 * SECOND, hog, lasting);
+        int callsOfOne = hog.latencies.size() / callers;
+        assertThat(lasting.latencies.size()).isGreaterThan(callsOfOne / 3);
+    }
+
+    @ParameterizedTest
     @CsvSource({"10, 0", "50, 0", "1, 30"})
     void distanceAndUnevenDisksCostNoThroughput(long leastMillis, long moreMillis) {
         member.distanceNanos =

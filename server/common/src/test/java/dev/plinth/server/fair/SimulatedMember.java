@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Random;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * A scheduler in front of a log that works off its writes in order. Each write then takes a further
@@ -95,8 +96,13 @@ final class SimulatedMember {
         }
 
         Load on(Party connection, int callers) {
+            return onEach(() -> connection, callers);
+        }
+
+        /** Asks for a connection before each call. */
+        Load onEach(Supplier<Party> connections, int callers) {
             for (int i = 0; i < callers; i++) {
-                at(now + random.nextLong(MILLI), new Caller(connection)::call);
+                at(now + random.nextLong(MILLI), new Caller(connections)::call);
             }
             return this;
         }
@@ -117,11 +123,11 @@ final class SimulatedMember {
         }
 
         private final class Caller extends Ticket {
-            private final Party connection;
+            private final Supplier<Party> connections;
             private long calledNanos;
 
-            Caller(Party connection) {
-                this.connection = connection;
+            Caller(Supplier<Party> connections) {
+                this.connections = connections;
             }
 
             void call() {
@@ -129,6 +135,7 @@ final class SimulatedMember {
                     return;
                 }
                 calledNanos = now;
+                Party connection = connections.get();
                 long due = connection.sample(Load.this.cost);
                 if (due == 0 || enter(connection, Lane.WRITES, due, false) == Entry.STARTED) {
                     started();
