@@ -61,16 +61,12 @@ public final class JsonSplitter {
     }
 
     public void feed(ByteBuf bytes) throws JsonSyntaxException {
-        while (bytes.isReadable()) {
-            feed(bytes.readByte());
-        }
+        feed(bytes, /* onlyFirst= */ false);
     }
 
     /** Adds bytes up to the end of the first document. Whatever follows does not matter. */
     public void feedFirst(ByteBuf bytes) throws JsonSyntaxException {
-        while (bytes.isReadable() && !hasCompleted) {
-            feed(bytes.readByte());
-        }
+        feed(bytes, /* onlyFirst= */ true);
     }
 
     /** Call this at the end of the body, which must not be in the middle of a document. */
@@ -103,6 +99,38 @@ public final class JsonSplitter {
     /** Whether a document exceeded the limit of its size or of its values. */
     public boolean isTooLarge() {
         return tooLarge;
+    }
+
+    private void feed(ByteBuf bytes, boolean onlyFirst) throws JsonSyntaxException {
+        byte[] part = new byte[Math.min(bytes.readableBytes(), SMALL_BYTES)];
+        while (bytes.isReadable()) {
+            int end = Math.min(bytes.readableBytes(), part.length);
+            bytes.readBytes(part, 0, end);
+            for (int at = 0; at < end; at += feedSome(part, at, end)) {
+                if (onlyFirst && hasCompleted) {
+                    return;
+                }
+            }
+        }
+    }
+
+    /**
+     * Returns how many bytes it has taken. Most of a long body is base64, which must not occupy the
+     * event loop byte by byte.
+     */
+    private int feedSome(byte[] part, int from, int end) throws JsonSyntaxException {
+        int room = state == State.STRING ? documentBytesMax - document.size() : 0;
+        int limit = from + Math.min(end - from, room);
+        int at = from;
+        while (at < limit && part[at] != '"' && part[at] != '\\' && (part[at] & 0xff) >= 0x20) {
+            at++;
+        }
+        if (at == from) {
+            feed(part[from]);
+            return 1;
+        }
+        document.write(part, from, at - from);
+        return at - from;
     }
 
     private void feed(byte b) throws JsonSyntaxException {

@@ -43,6 +43,20 @@ class JsonSplitterTest {
     }
 
     @Test
+    void stringMayBeCutAnywhere() throws JsonSyntaxException {
+        String document = "{\"a}\":\"b\\\"}c\\\\\",\"ä\":\"x\\u00e4y\"}";
+        byte[] bytes = document.getBytes(UTF_8);
+        for (int cut = 0; cut < bytes.length; cut++) {
+            splitter.feed(Unpooled.wrappedBuffer(bytes, 0, cut));
+            splitter.feed(Unpooled.wrappedBuffer(bytes, cut, bytes.length - cut));
+        }
+        assertThat(documents).hasSize(bytes.length).containsOnly(document);
+        assertThatThrownBy(() -> feed("\"one\ntwo\""))
+                .isInstanceOf(JsonSyntaxException.class)
+                .hasMessage("invalid character '\\n' in string literal");
+    }
+
+    @Test
     void sizeOfADocument() throws JsonSyntaxException {
         String largest = '"' + "x".repeat(BYTES_MAX - 2) + '"';
         feed(largest + largest);
