@@ -30,11 +30,11 @@ import org.jspecify.annotations.Nullable;
  * A single response is returned as one document. A stream returns one line {@code {"result":…}} per
  * message and, if it fails, {@code {"error":…}} at the end.
  *
- * <p>The state belongs to the connection's event loop. Short responses are converted to JSON there.
- * Longer ones use a separate thread, which produces them part by part as the connection accepts
- * them. So a long response neither blocks the event loop's other connections nor fills the heap. If
- * it fails halfway, the connection is closed, because the client could not recognise an error
- * message at that point.
+ * <p>The state belongs to the connection's event loop. A long single request is parsed on a
+ * separate thread. A long response is also converted there, part by part as the connection accepts
+ * it. It then neither blocks the event loop's other connections nor fills the heap. If it fails
+ * halfway, the connection is closed, because the client could not recognise an error message at
+ * that point.
  */
 final class GatewayCall implements Exchange {
     private static final String JSON = "application/json";
@@ -53,6 +53,7 @@ final class GatewayCall implements Exchange {
     private final HttpResponder responder;
     private final Executor loop;
     private final Executor background;
+    private final Executor parsers;
     private final int messageBytesMax;
     private final JsonSplitter splitter;
     private final Message requestPrototype;
@@ -70,6 +71,7 @@ final class GatewayCall implements Exchange {
 
     private @Nullable LocalCall call;
     private @Nullable String document;
+    private @Nullable LongDocument longDocument;
     private byte @Nullable [] response;
 
     /** Whether the headers of the response were sent. */
@@ -96,6 +98,7 @@ final class GatewayCall implements Exchange {
             HttpResponder responder,
             Executor loop,
             Executor background,
+            Executor parsers,
             int messageBytesMax,
             int txnOperationsMax,
             boolean isKeyspace,
@@ -105,6 +108,7 @@ final class GatewayCall implements Exchange {
         this.starter = starter;
         this.json = json;
         this.background = background;
+        this.parsers = parsers;
         this.room = new ConnectionRoom(responder, loop);
 
         this.responder = responder;
@@ -253,23 +257,40 @@ final class GatewayCall implements Exchange {
         if (!manyRequests) {
             String text = document == null ? "{}" : document;
             document = "";
+            if (text.length() > JsonSplitter.SMALL_BYTES) {
+                longDocument = new LongDocument(text, loop, this::sendOnly, this::fail);
+                longDocument.parseOn(parsers, requestPrototype);
+                return;
+            }
             send(text);
         }
+        endRequests();
+    }
+
+    private void endRequests() {
         if (!over) {
             started().halfClose();
         }
     }
 
+    private void sendOnly(Message request) {
+        send(request);
+        endRequests();
+    }
+
     private void send(String text) {
         try {
-            Message request = JsonMapping.parse(text, requestPrototype);
-            if (request.getSerializedSize() > messageBytesMax) {
-                fail(Call.tooLarge(request.getSerializedSize(), messageBytesMax));
-                return;
-            }
-            started().sendRequest(request);
+            send(JsonMapping.parse(text, requestPrototype));
         } catch (JsonSyntaxException e) {
             malformed(e);
+        }
+    }
+
+    private void send(Message request) {
+        if (request.getSerializedSize() > messageBytesMax) {
+            fail(Call.tooLarge(request.getSerializedSize(), messageBytesMax));
+        } else if (!over) {
+            started().sendRequest(request);
         }
     }
 
@@ -313,6 +334,9 @@ final class GatewayCall implements Exchange {
         body.keepsFrame(0, bodyOwner);
         if (document != null) {
             document = "";
+        }
+        if (longDocument != null) {
+            longDocument.drop();
         }
     }
 

@@ -56,11 +56,13 @@ public final class HttpGateway implements DispatchedHttp {
     private final List<Site> sites;
     private final JsonShape.Shapes shapes = new JsonShape.Shapes();
     private final Executor background;
+    private final Executor parsers;
 
     /**
      * @param sites other paths, in addition to the API and the endpoints
      * @param background writes long responses as fast as their receivers accept them; virtual
      *     threads
+     * @param parsers parses long requests; platform threads
      */
     public HttpGateway(
             LocalServices services,
@@ -68,8 +70,10 @@ public final class HttpGateway implements DispatchedHttp {
             HttpOptions options,
             BooleanSupplier isAuthEnabled,
             List<Site> sites,
-            Executor background) {
+            Executor background,
+            Executor parsers) {
         this.background = background;
+        this.parsers = parsers;
         this.sites = List.copyOf(sites);
         this.services = services;
         this.endpoints = endpoints;
@@ -213,6 +217,7 @@ public final class HttpGateway implements DispatchedHttp {
                 response,
                 loop,
                 background,
+                parsers,
                 options.messageBytesMax(),
                 options.txnOperationsMax(),
                 options.isKeyspace(),

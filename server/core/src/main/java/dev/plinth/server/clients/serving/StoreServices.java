@@ -94,7 +94,8 @@ public final class StoreServices {
                                 context.memory()),
                         context.state().auth()::isEnabled,
                         sites,
-                        context.threads().background());
+                        context.threads().background(),
+                        context.threads().reads());
         destination = new Destination(table, gateway);
     }
 

@@ -435,7 +435,8 @@ final class FairCallsTest {
                                 true, Set.of(), Set.of(), false, 1 << 20, 128, false, memory),
                         () -> false,
                         List.of(),
-                        pool::add);
+                        pool::add,
+                        Runnable::run);
         HttpRequest request =
                 new DefaultHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.POST, "/v3/kv/put");
         HttpUtil.setContentLength(request, bodyBytes);

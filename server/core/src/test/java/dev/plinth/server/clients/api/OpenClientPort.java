@@ -79,6 +79,7 @@ abstract class OpenClientPort {
                         List.of(
                                 new DebugEndpoints(member, true, List.of("etcd"), background),
                                 new WebConsole()),
+                        background,
                         background);
         listener =
                 ClientListener.start(

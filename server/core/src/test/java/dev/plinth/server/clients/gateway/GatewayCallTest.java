@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutResponse;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.clients.budget.MemoryBudget;
@@ -12,6 +14,7 @@ import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.http.CollectedResponse;
 import dev.plinth.server.clients.json.JsonResponses;
 import dev.plinth.server.clients.json.JsonShape;
+import dev.plinth.server.clients.json.JsonSplitter;
 import dev.plinth.server.clients.local.LocalCall;
 import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.rpc.Call;
@@ -21,7 +24,11 @@ import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.rpc.ServedMethod;
 import io.grpc.MethodDescriptor;
 import io.netty.buffer.Unpooled;
+import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import org.junit.jupiter.api.Test;
 
 final class GatewayCallTest {
@@ -29,6 +36,8 @@ final class GatewayCallTest {
 
     private final Services services = new Services();
     private final CollectedResponse response = new CollectedResponse();
+    private final Queue<Runnable> parsers = new ArrayDeque<>();
+    private Executor pool = parsers::add;
 
     @Test
     @SuppressWarnings("unchecked") // all messages of the API are protobuf messages
@@ -36,11 +45,12 @@ final class GatewayCallTest {
         MethodDescriptor<?, ?> method = WatchGrpc.getWatchMethod();
         GatewayCall call =
                 new GatewayCall(
-                        services::start,
+                        caller -> services.start(method, MESSAGE_BYTES_MAX, caller),
                         (MethodDescriptor<Message, Message>) method,
                         new JsonResponses(
                                 WatchResponse.getDescriptor(), true, new JsonShape.Shapes()),
                         response,
+                        Runnable::run,
                         Runnable::run,
                         Runnable::run,
                         MESSAGE_BYTES_MAX,
@@ -61,25 +71,80 @@ final class GatewayCallTest {
         assertThat(services.cancelled).isTrue();
     }
 
+    @Test
+    void longRequestIsParsedOffTheEventLoop() {
+        var _ = longPut("\"aw==\"");
+        assertThat(services.sent).isZero();
+        parsers.remove().run();
+        assertThat(services.sent).isEqualTo(1);
+    }
+
+    @Test
+    void longRequestIsDroppedIfItsClientLeavesMeanwhile() {
+        longPut("\"aw==\"").aborted();
+        parsers.remove().run();
+        assertThat(services.sent).isZero();
+    }
+
+    @Test
+    void malformedLongRequestGetsItsError() {
+        var _ = longPut("\"!\"");
+        parsers.remove().run();
+        assertThat(response.text()).startsWith("{\"code\":3,");
+        assertThat(services.sent).isZero();
+    }
+
+    @Test
+    void longRequestIsRefusedOnceThePoolHasStopped() {
+        pool =
+                _ -> {
+                    throw new RejectedExecutionException();
+                };
+        var _ = longPut("\"aw==\"");
+        assertThat(response.text()).contains("etcdserver: server stopped");
+    }
+
+    private GatewayCall longPut(String key) {
+        String value = "AAAA".repeat(JsonSplitter.SMALL_BYTES / 2);
+        String body = "{\"key\":" + key + ",\"value\":\"" + value + "\"}";
+        GatewayCall call =
+                new GatewayCall(
+                        caller -> services.start(KVGrpc.getPutMethod(), body.length(), caller),
+                        HttpGateway.ofMessages(KVGrpc.getPutMethod()),
+                        new JsonResponses(
+                                PutResponse.getDescriptor(), false, new JsonShape.Shapes()),
+                        response,
+                        Runnable::run,
+                        Runnable::run,
+                        pool,
+                        body.length(),
+                        128,
+                        false,
+                        new BodyMemory(
+                                MemoryBudget.unbounded(), Runnable::run, -1, 2 * body.length()));
+        call.content(Unpooled.copiedBuffer(body, UTF_8));
+        call.end();
+        return call;
+    }
+
     /** A service with one call, which nobody answers. */
     private static final class Services implements Call.Listener {
         int sent;
         boolean cancelled;
 
         @SuppressWarnings("NullAway") // no deadline needs a timer
-        LocalCall start(LocalCall.Caller caller) {
-            ServedMethod watch =
+        LocalCall start(MethodDescriptor<?, ?> method, int bytesMax, LocalCall.Caller caller) {
+            ServedMethod served =
                     new ServedMethod(
-                            WatchGrpc.getWatchMethod(),
+                            method,
                             call -> {
                                 call.request(2);
                                 return this;
                             });
             return new LocalServices(
-                            new MethodTable(List.of(watch), _ -> Meter.NONE, MESSAGE_BYTES_MAX),
-                            null)
+                            new MethodTable(List.of(served), _ -> Meter.NONE, bytesMax), null)
                     .call(
-                            watch.descriptor(),
+                            served.descriptor(),
                             Headers.NONE,
                             Client.local(FakeCall.ORIGIN, null),
                             null,

@@ -53,6 +53,7 @@ final class GatewayMemoryTest {
                             response,
                             loop::add,
                             Runnable::run,
+                            Runnable::run,
                             MESSAGE_BYTES_MAX,
                             txnOperationsMax,
                             isKeyspace,

@@ -1,0 +1,82 @@
+package dev.plinth.server.clients.gateway;
+
+import com.google.protobuf.Message;
+import dev.plinth.server.clients.json.JsonMapping;
+import dev.plinth.server.clients.json.JsonSyntaxException;
+import dev.plinth.server.error.EtcdError;
+import io.grpc.Status;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A request that a pool parses. On the event loop, a flood of these would queue up in the sockets.
+ * The scheduler would not see it there, and all other connections would wait behind it.
+ */
+final class LongDocument {
+    private static final Status FAULT = Status.INTERNAL.withDescription("cannot read the request");
+
+    private final Executor loop;
+    private final Consumer<Message> onParsed;
+    private final Consumer<Status> onFailed;
+    private volatile @Nullable String text;
+
+    /** The two callbacks run on the loop. */
+    LongDocument(
+            String text, Executor loop, Consumer<Message> onParsed, Consumer<Status> onFailed) {
+        this.text = text;
+        this.loop = loop;
+        this.onParsed = onParsed;
+        this.onFailed = onFailed;
+    }
+
+    /** Call this on the loop. */
+    void parseOn(Executor pool, Message prototype) {
+        try {
+            pool.execute(() -> parse(prototype));
+        } catch (RejectedExecutionException _) {
+            onFailed.accept(EtcdError.STOPPED.status());
+        }
+    }
+
+    /** A call that has ended no longer pays for its text, so the pool's queue must not keep it. */
+    void drop() {
+        text = null;
+    }
+
+    private void parse(Message prototype) {
+        String present = text;
+        if (present == null) {
+            return;
+        }
+        Runnable next = () -> onFailed.accept(FAULT);
+        try {
+            Message request = JsonMapping.parse(present, prototype);
+            next = () -> deliver(request);
+        } catch (JsonSyntaxException e) {
+            next = () -> onFailed.accept(Status.INVALID_ARGUMENT.withDescription(e.getMessage()));
+        } finally {
+            drop();
+            onLoop(next);
+        }
+    }
+
+    private void deliver(Message request) {
+        try {
+            onParsed.accept(request);
+        } catch (RuntimeException | Error fault) {
+            // No handler of the connection sees this, so its client would wait for ever.
+            onFailed.accept(FAULT);
+            throw fault;
+        }
+    }
+
+    private void onLoop(Runnable next) {
+        try {
+            loop.execute(next);
+        } catch (RejectedExecutionException _) {
+            // The event loop has stopped, and has closed its connections.
+        }
+    }
+}
