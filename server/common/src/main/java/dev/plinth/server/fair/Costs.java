@@ -20,7 +20,7 @@ public final class Costs {
     /** Short calls are too cheap for a ticket each. A connection takes one for so much of them. */
     static final long TOLL = 64 << 10;
 
-    private static final int NANOS_PER_UNIT = 4;
+    static final int NANOS_PER_UNIT = 4;
     private static final int SENT_BYTES_PER_UNIT = 4;
 
     private Costs() {}

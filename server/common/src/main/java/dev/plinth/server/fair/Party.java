@@ -55,7 +55,7 @@ public final class Party {
 
     // A connection's estimates. Without a lock, since a lost update does no harm.
     private long owedCost;
-    private long readCost = Costs.UNKNOWN;
+    private final ReadCosts readCosts = new ReadCosts();
     private long noticedNanos;
     private long unseenCost;
     private long sampledNanos;
@@ -179,11 +179,11 @@ public final class Party {
 
     /** What this connection's next long read will probably cost. */
     public long readCost() {
-        return readCost;
+        return readCosts.next();
     }
 
-    /** Tells what a long read has cost. */
-    public void hasRead(long cost) {
-        readCost += (cost - readCost) / 4;
+    /** Tells the size of a long read's response, and how long it took to find. */
+    public void hasRead(long bytes, long nanos) {
+        readCosts.add(bytes, nanos, scheduler.isGuarding());
     }
 }

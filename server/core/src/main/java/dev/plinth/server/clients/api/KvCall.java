@@ -137,7 +137,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
     @Override
     protected void worked(long bytes, long readNanos) {
         if (party != null && isLongRead) {
-            party.hasRead(Costs.ofRead(bytes, readNanos));
+            party.hasRead(bytes, readNanos);
         } else if (party != null && isRead) {
             party.owe(Costs.ofSent(bytes));
         }
