@@ -30,11 +30,10 @@ import org.jspecify.annotations.Nullable;
  * A single response is returned as one document. A stream returns one line {@code {"result":…}} per
  * message and, if it fails, {@code {"error":…}} at the end.
  *
- * <p>The state belongs to the connection's event loop. A long single request is parsed on a
- * separate thread. A long response is also converted there, part by part as the connection accepts
- * it. It then neither blocks the event loop's other connections nor fills the heap. If it fails
- * halfway, the connection is closed, because the client could not recognise an error message at
- * that point.
+ * <p>The state belongs to the connection's event loop. Other threads parse a long single request,
+ * and convert a long response to JSON, part by part as the connection accepts it. So a response
+ * neither blocks the event loop's other connections nor fills the heap. If it fails halfway, the
+ * connection is closed, because the client could not recognise an error message at that point.
  */
 final class GatewayCall implements Exchange {
     private static final String JSON = "application/json";
