@@ -1,10 +1,12 @@
 package dev.plinth.lab.keyspaces;
 
+import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.client.Bytes;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.lab.compare.PeerMeasurement;
 import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.JsonLoop;
 import dev.plinth.lab.load.PacedPuts;
 import dev.plinth.lab.load.Workload.Requests;
 import dev.plinth.tools.load.Latencies;
@@ -12,6 +14,7 @@ import dev.plinth.tools.load.LoadResult;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.function.Consumer;
+import java.util.function.LongFunction;
 
 /** Measures a polite client in one keyspace, while another keyspace is kept busy. */
 final class Neighbours implements AutoCloseable {
@@ -21,6 +24,8 @@ final class Neighbours implements AutoCloseable {
     private static final double P99_TIMES_MAX = 5;
     private static final int CONNECTIONS = 4;
     private static final int SMALL_CLIENTS = 2000;
+    private static final int JSON_CLIENTS = 256;
+    private static final int MEDIUM_BYTES = 20_000;
     private static final int LARGE_CLIENTS = 64;
     private static final int LARGE_BYTES = 400_000;
     private static final int LIST_CLIENTS = 64;
@@ -63,13 +68,18 @@ final class Neighbours implements AutoCloseable {
                         "alone");
         // Each phase makes the busy keyspace larger, so the restores go first.
         add(report, "restored", restores(), alone);
+        Requests large = Requests.of(LARGE_CLIENTS, LARGE_BYTES);
         try (ClosedLoop load = new ClosedLoop(cluster.endpoint(busy), CONNECTIONS)) {
             flood(report, "lists", () -> lists(load), alone);
             add(report, "compacted", compactions(load), alone);
             flood(report, "small puts", () -> puts(load, SMALL, SMALL_CLIENTS), alone);
-            Requests large = Requests.of(LARGE_CLIENTS, LARGE_BYTES);
             flood(report, "400 KB puts", () -> puts(load, large, LARGE_CLIENTS), alone);
         }
+        jsonFlood(report, "JSON lists", json("range", Neighbours::list), LIST_CLIENTS, alone);
+        jsonFlood(report, "small JSON puts", json("put", SMALL::put), JSON_CLIENTS, alone);
+        Requests medium = Requests.of(LARGE_CLIENTS, MEDIUM_BYTES);
+        jsonFlood(report, "20 KB JSON puts", json("put", medium::put), JSON_CLIENTS, alone);
+        jsonFlood(report, "400 KB JSON puts", json("put", large::put), LARGE_CLIENTS, alone);
         return report;
     }
 
@@ -121,7 +131,17 @@ final class Neighbours implements AutoCloseable {
         polite.startPhase();
         LoadResult result = flood.run();
         add(report, what, polite.nextPhase(), alone);
-        report.figure("  the flood, calls/s", result.perSecond());
+        report.figure("  the flood, calls/s", result.perSecond())
+                .figure("  the flood, calls in error", (double) result.latencies().failures());
+    }
+
+    private JsonLoop json(String method, LongFunction<Message> requests) throws IOException {
+        return new JsonLoop(cluster.endpoint(busy), "/v3/kv/" + method, requests);
+    }
+
+    private void jsonFlood(Report report, String calls, JsonLoop load, int clients, Latencies alone)
+            throws IOException, InterruptedException {
+        flood(report, calls, () -> load.runFor(clients, time), alone);
     }
 
     private LoadResult puts(ClosedLoop load, Requests requests, int clients)
@@ -130,11 +150,11 @@ final class Neighbours implements AutoCloseable {
     }
 
     private LoadResult lists(ClosedLoop load) throws IOException, InterruptedException {
-        return load.runFor(
-                KVGrpc.getRangeMethod(),
-                number -> SMALL.range(number, LISTED_KEYS),
-                LIST_CLIENTS,
-                time);
+        return load.runFor(KVGrpc.getRangeMethod(), Neighbours::list, LIST_CLIENTS, time);
+    }
+
+    private static Message list(long number) {
+        return SMALL.range(number, LISTED_KEYS);
     }
 
     @Override

@@ -170,6 +170,10 @@ public final class ClosedLoop implements AutoCloseable {
         // In one task, so that the first requests of a connection share a write like the later
         // ones.
         loop.group().execute(() -> all.forEach(LoadRun.Client::start));
+        return resultOf(run);
+    }
+
+    static LoadResult resultOf(LoadRun run) throws IOException, InterruptedException {
         LoadResult result = run.await();
         if (result.latencies().count() == 0) {
             throw new IOException("every call failed: " + result.latencies().firstError());

@@ -67,11 +67,7 @@ final class LoadConnection {
      * @param tls null for plain text
      */
     static LoadConnection open(EventLoop loop, String endpoint, @Nullable SslContext tls) {
-        int colon = endpoint.lastIndexOf(':');
-        InetSocketAddress address =
-                new InetSocketAddress(
-                        endpoint.substring(0, colon),
-                        Integer.parseInt(endpoint.substring(colon + 1)));
+        InetSocketAddress address = addressOf(endpoint);
         LoadConnection connection = new LoadConnection(tls == null ? "http" : "https", endpoint);
         Channel channel = connection.channel;
         if (tls != null) {
@@ -90,6 +86,12 @@ final class LoadConnection {
                             }
                         });
         return connection;
+    }
+
+    static InetSocketAddress addressOf(String endpoint) {
+        int colon = endpoint.lastIndexOf(':');
+        return new InetSocketAddress(
+                endpoint.substring(0, colon), Integer.parseInt(endpoint.substring(colon + 1)));
     }
 
     /** Makes a call with a single request. The listener hears of it after this method returns. */

@@ -46,7 +46,7 @@ class KeyspacesCommandIT {
         String tables = out.toString(StandardCharsets.UTF_8);
         System.out.println(tables);
         assertThat(exitCode).as(err.toString(StandardCharsets.UTF_8)).isZero();
-        assertThat(tables.lines().filter(line -> line.matches(".*: (met|MISSED)"))).hasSize(20);
+        assertThat(tables.lines().filter(line -> line.matches(".*: (met|MISSED)"))).hasSize(28);
         assertThat(tables)
                 .containsPattern("disk, MB +[0-7]\\.\\d+ .* at most 8: met")
                 .containsPattern("leads [2-6] of 6 keyspaces")

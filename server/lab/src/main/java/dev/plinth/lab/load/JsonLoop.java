@@ -1,0 +1,178 @@
+package dev.plinth.lab.load;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.protobuf.Message;
+import com.google.protobuf.util.JsonFormat;
+import dev.plinth.tools.load.LoadPace;
+import dev.plinth.tools.load.LoadResult;
+import dev.plinth.tools.load.LoadRun;
+import dev.plinth.walio.io.SystemClock;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.EventLoop;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.epoll.EpollSocketChannel;
+import io.netty.handler.codec.http.HttpObject;
+import io.netty.handler.codec.http.HttpResponse;
+import io.netty.handler.codec.http.HttpResponseDecoder;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.LastHttpContent;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.LongFunction;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Like {@link ClosedLoop}, but for the JSON gateway. Each client has its own HTTP/1.1 connection,
+ * without TLS. All of them run on one thread.
+ */
+public final class JsonLoop {
+    /** The requests are encoded beforehand and repeat, so that the load costs little itself. */
+    private static final int DISTINCT_REQUESTS = 64;
+
+    private static final String HEAD =
+            "POST %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: plinth-bench\r\nAccept: */*\r\n"
+                    + "Content-Type: application/json\r\nContent-Length: %d\r\n\r\n";
+
+    private final InetSocketAddress address;
+    private final List<ByteBuf> requests = new ArrayList<>();
+    private volatile @Nullable String firstLoss;
+
+    /**
+     * @param endpoint a host and a port
+     * @param path such as {@code /v3/kv/put}
+     */
+    public JsonLoop(String endpoint, String path, LongFunction<Message> numbered)
+            throws IOException {
+        this.address = LoadConnection.addressOf(endpoint);
+        JsonFormat.Printer printer = JsonFormat.printer().omittingInsignificantWhitespace();
+        for (int i = 0; i < DISTINCT_REQUESTS; i++) {
+            // Gson escapes the padding of base64. Most clients do not.
+            byte[] body = printer.print(numbered.apply(i)).replace("\\u003d", "=").getBytes(UTF_8);
+            byte[] head = HEAD.formatted(path, endpoint, body.length).getBytes(UTF_8);
+            requests.add(Unpooled.wrappedBuffer(head, body));
+        }
+    }
+
+    /**
+     * Makes calls until the time is over; each client makes at least one.
+     *
+     * @throws IOException if a connection was lost, or every call failed
+     */
+    public LoadResult runFor(int clients, Duration time) throws IOException, InterruptedException {
+        return run(clients, LoadRun.ENDLESS, time.toNanos());
+    }
+
+    /** Likewise, until {@code total} calls are made. */
+    public LoadResult run(int clients, long total) throws IOException, InterruptedException {
+        return run(clients, total, Long.MAX_VALUE);
+    }
+
+    private LoadResult run(int clients, long total, long nanos)
+            throws IOException, InterruptedException {
+        try (LoopThread loop = new LoopThread()) {
+            LoadRun run =
+                    new LoadRun(new SystemClock(), LoadPace.UNLIMITED, clients, total)
+                            .endAfter(nanos);
+            IntStream.range(0, clients)
+                    .mapToObj(_ -> new Poster(run, loop.group().next()))
+                    .toList()
+                    .forEach(Poster::connect);
+            LoadResult result = ClosedLoop.resultOf(run);
+            if (firstLoss != null) {
+                throw new IOException("a JSON client has lost its connection: " + firstLoss);
+            }
+            return result;
+        }
+    }
+
+    /** A client whose connection is lost ends the run, because it could only count failures. */
+    private final class Poster extends LoadRun.Client {
+        private final LoadRun run;
+        private final EventLoop thread;
+        private final Channel channel = new EpollSocketChannel();
+        private HttpResponseStatus status = HttpResponseStatus.OK;
+        private String loss = "the server has closed the connection";
+        private boolean awaitsResponse;
+
+        Poster(LoadRun run, EventLoop thread) {
+            super(run, thread);
+            this.run = run;
+            this.thread = thread;
+        }
+
+        void connect() {
+            channel.pipeline().addLast(new HttpResponseDecoder(), new Responses());
+            var _ = thread.register(channel).syncUninterruptibly();
+            var _ =
+                    channel.connect(address)
+                            .addListener(connected -> {
+                                if (!connected.isSuccess()) {
+                                    loss = String.valueOf(connected.cause());
+                                }
+                                start();
+                            });
+        }
+
+        @Override
+        protected void send(long number) {
+            awaitsResponse = true;
+            if (channel.isActive()) {
+                ByteBuf request = requests.get((int) (number % DISTINCT_REQUESTS));
+                var _ = channel.writeAndFlush(request.retainedDuplicate(), channel.voidPromise());
+            } else {
+                lost();
+            }
+        }
+
+        private void lost() {
+            if (awaitsResponse) {
+                awaitsResponse = false;
+                firstLoss = Objects.requireNonNullElse(firstLoss, loss);
+                run.stop();
+                failed(0, loss);
+            }
+        }
+
+        private void answered() {
+            awaitsResponse = false;
+            if (status.equals(HttpResponseStatus.OK)) {
+                succeeded(0, now());
+            } else {
+                failed(0, status.toString());
+            }
+        }
+
+        private final class Responses extends SimpleChannelInboundHandler<HttpObject> {
+            @Override
+            protected void channelRead0(ChannelHandlerContext ctx, HttpObject part) {
+                if (part.decoderResult().isFailure()) {
+                    exceptionCaught(ctx, part.decoderResult().cause());
+                } else if (part instanceof HttpResponse response) {
+                    status = response.status();
+                } else if (part instanceof LastHttpContent && awaitsResponse) {
+                    answered();
+                }
+            }
+
+            @Override
+            public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+                loss = cause.toString();
+                var _ = ctx.close();
+            }
+
+            @Override
+            public void channelInactive(ChannelHandlerContext ctx) {
+                lost();
+            }
+        }
+    }
+}
