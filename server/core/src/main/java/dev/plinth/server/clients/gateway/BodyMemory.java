@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * still arriving counts, and never waits. Belongs to the connection's event loop.
  */
 final class BodyMemory {
-    /** The text is in a buffer that grows by doubling, and later in the decoded request. */
+    /** The text, and later the decoded request beside it. */
     private static final int COPIES = 2;
 
     /** A body without a length costs nothing up to this size, and then as much as the longest. */

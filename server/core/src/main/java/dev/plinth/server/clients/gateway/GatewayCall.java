@@ -47,6 +47,8 @@ final class GatewayCall implements Exchange {
     /** A compare and two operations have about 40 values if they spell out every field. */
     private static final long VALUES_PER_OPERATION = 64;
 
+    private static final byte[] EMPTY_REQUEST = JsonMapping.utf8("{}");
+
     private final Function<LocalCall.Caller, LocalCall> starter;
     private final JsonResponses json;
     private final HttpResponder responder;
@@ -69,7 +71,7 @@ final class GatewayCall implements Exchange {
     private final boolean isKeyspace;
 
     private @Nullable LocalCall call;
-    private @Nullable String document;
+    private byte @Nullable [] document;
     private @Nullable LongDocument longDocument;
     private byte @Nullable [] response;
 
@@ -139,15 +141,13 @@ final class GatewayCall implements Exchange {
 
     @Override
     public void content(ByteBuf bytes) {
-        if (over || (!manyRequests && document != null)) {
+        if (over || !wantsMore()) {
             return;
         }
         try {
             if (manyRequests) {
                 splitter.feed(bytes);
-                if (over) {
-                    splitter.discard();
-                } else {
+                if (!over) {
                     body.keepsUnfinished(splitter.pendingBytes(), bodyOwner);
                 }
             } else {
@@ -156,6 +156,10 @@ final class GatewayCall implements Exchange {
             }
         } catch (JsonSyntaxException e) {
             malformed(e);
+        } finally {
+            if (over) {
+                splitter.discard();
+            }
         }
     }
 
@@ -168,7 +172,7 @@ final class GatewayCall implements Exchange {
 
     @Override
     public boolean wantsMore() {
-        return manyRequests || document == null;
+        return manyRequests || !splitter.hasCompleted();
     }
 
     @Override
@@ -224,7 +228,7 @@ final class GatewayCall implements Exchange {
         fail(status);
     }
 
-    private void document(String text) {
+    private void document(byte[] text) {
         if (over) {
             return;
         }
@@ -254,9 +258,9 @@ final class GatewayCall implements Exchange {
             return;
         }
         if (!manyRequests) {
-            String text = document == null ? "{}" : document;
-            document = "";
-            if (text.length() > JsonSplitter.SMALL_BYTES) {
+            byte[] text = document == null ? EMPTY_REQUEST : document;
+            document = EMPTY_REQUEST;
+            if (text.length > JsonSplitter.SMALL_BYTES) {
                 longDocument = new LongDocument(text, loop, this::sendOnly, this::fail);
                 longDocument.parseOn(parsers, requestPrototype);
                 return;
@@ -277,7 +281,7 @@ final class GatewayCall implements Exchange {
         endRequests();
     }
 
-    private void send(String text) {
+    private void send(byte[] text) {
         try {
             send(JsonMapping.parse(text, requestPrototype));
         } catch (JsonSyntaxException e) {
@@ -332,7 +336,7 @@ final class GatewayCall implements Exchange {
         body.keepsUnfinished(0, bodyOwner);
         body.keepsFrame(0, bodyOwner);
         if (document != null) {
-            document = "";
+            document = EMPTY_REQUEST;
         }
         if (longDocument != null) {
             longDocument.drop();

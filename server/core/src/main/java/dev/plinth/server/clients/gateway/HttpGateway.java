@@ -42,12 +42,15 @@ import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Decides how to handle an HTTP request on the client port. */
 public final class HttpGateway implements DispatchedHttp {
     private static final String JSON = "application/json";
     private static final String METADATA_PREFIX = "grpc-metadata-";
+    private static final Pattern METADATA_NAME = Pattern.compile("[0-9a-z_.-]+");
+    private static final Pattern TIMEOUT = Pattern.compile("[0-9]{1,18}[HMSmun]");
 
     private final LocalServices services;
     private final StatusEndpoints endpoints;
@@ -84,7 +87,9 @@ public final class HttpGateway implements DispatchedHttp {
     /** Converts a request and a response, so that the first client does not wait for classes. */
     public static void warmUp() throws IOException {
         try {
-            var _ = JsonMapping.parse("{\"key\":\"aw==\"}", RangeRequest.getDefaultInstance());
+            // The quick reader gives up at the number, so both readers run.
+            byte[] request = JsonMapping.utf8("{\"key\":\"aw==\",\"limit\":1e1}");
+            var _ = JsonMapping.parse(request, RangeRequest.getDefaultInstance());
         } catch (JsonSyntaxException e) {
             throw new IOException(e);
         }
@@ -264,7 +269,7 @@ public final class HttpGateway implements DispatchedHttp {
 
     /** Parses a gRPC timeout: a number and a unit. -1 if it is invalid. */
     static long timeoutNanos(String timeout) {
-        if (!timeout.matches("[0-9]{1,18}[HMSmun]")) {
+        if (!TIMEOUT.matcher(timeout).matches()) {
             return -1;
         }
         long amount = Long.parseLong(timeout.substring(0, timeout.length() - 1));
@@ -297,7 +302,7 @@ public final class HttpGateway implements DispatchedHttp {
     }
 
     private static void put(List<String> metadata, String name, String value) {
-        if (name.matches("[0-9a-z_.-]+")) {
+        if (METADATA_NAME.matcher(name).matches()) {
             metadata.add(name);
             metadata.add(new String(value.getBytes(US_ASCII), US_ASCII));
         }

@@ -20,11 +20,11 @@ final class LongDocument {
     private final Executor loop;
     private final Consumer<Message> onParsed;
     private final Consumer<Status> onFailed;
-    private volatile @Nullable String text;
+    private volatile byte @Nullable [] text;
 
     /** The two callbacks run on the loop. */
     LongDocument(
-            String text, Executor loop, Consumer<Message> onParsed, Consumer<Status> onFailed) {
+            byte[] text, Executor loop, Consumer<Message> onParsed, Consumer<Status> onFailed) {
         this.text = text;
         this.loop = loop;
         this.onParsed = onParsed;
@@ -46,7 +46,7 @@ final class LongDocument {
     }
 
     private void parse(Message prototype) {
-        String present = text;
+        byte[] present = text;
         if (present == null) {
             return;
         }

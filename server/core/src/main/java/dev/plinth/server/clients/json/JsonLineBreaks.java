@@ -18,7 +18,7 @@ final class JsonLineBreaks {
     private static final Pattern BREAK = Pattern.compile("\\\\(?:[rn]|u000[aAdD])");
 
     /** Padded base64 consists of groups of this size. Go includes the line breaks in the count. */
-    private static final int GROUP = 4;
+    static final int GROUP = 4;
 
     private JsonLineBreaks() {}
 

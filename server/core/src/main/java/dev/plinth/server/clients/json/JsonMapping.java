@@ -18,6 +18,18 @@ public final class JsonMapping {
 
     private JsonMapping() {}
 
+    /** Parses a document that a {@link JsonSplitter} has passed on. */
+    public static Message parse(byte[] document, Message prototype) throws JsonSyntaxException {
+        Message usual =
+                prototype instanceof StringValue
+                        ? null
+                        : UsualRequestReader.read(document, prototype);
+        return usual != null
+                ? usual
+                : parse(new String(document, StandardCharsets.UTF_8), prototype);
+    }
+
+    /** Parses any text. This is much slower. */
     public static Message parse(String document, Message prototype) throws JsonSyntaxException {
         if (prototype instanceof StringValue) {
             // Plinth's own methods take the document itself.

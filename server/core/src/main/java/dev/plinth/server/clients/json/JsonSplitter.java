@@ -2,8 +2,7 @@ package dev.plinth.server.clients.json;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.netty.buffer.ByteBuf;
-import java.io.ByteArrayOutputStream;
-import java.nio.charset.StandardCharsets;
+import java.util.BitSet;
 import java.util.Locale;
 import java.util.function.Consumer;
 
@@ -13,16 +12,13 @@ import java.util.function.Consumer;
  * <p>This is a pushdown automaton on bytes: one state, and a stack with an entry for each open
  * bracket, limited in depth. It keeps the current document in memory, so that has a size limit too.
  * The number of its values is limited because the parser needs over 100 bytes for each, even for
- * one of three bytes. Not thread-safe.
+ * one of three bytes. Its owner must call {@link #discard} in the end. Not thread-safe.
  */
 public final class JsonSplitter {
-    /** A buffer that has grown beyond this is not kept for the next document. */
+    /** A document up to this size needs no memory besides that of the splitter. */
     public static final int SMALL_BYTES = 4 << 10;
 
     private static final int DEPTH_MAX = 1000;
-
-    /** Stands for bytes that are not UTF-8. A text may also contain it by itself. */
-    private static final char REPLACEMENT = '\uFFFD';
 
     private enum State {
         VALUE,
@@ -41,9 +37,9 @@ public final class JsonSplitter {
 
     private final int documentBytesMax;
     private final long valuesMax;
-    private final Consumer<String> documents;
-    private ByteArrayOutputStream document = new ByteArrayOutputStream();
-    private final boolean[] inObject = new boolean[DEPTH_MAX];
+    private final Consumer<byte[]> documents;
+    private final DocumentBuffer document = new DocumentBuffer();
+    private final BitSet inObject = new BitSet();
     private int depth;
     private int values;
     private State state = State.VALUE;
@@ -53,8 +49,10 @@ public final class JsonSplitter {
     private int literalAt;
     private boolean tooLarge;
     private boolean hasCompleted;
+    private boolean keepsUntilEnd;
+    private boolean isKept;
 
-    public JsonSplitter(int documentBytesMax, long valuesMax, Consumer<String> documents) {
+    public JsonSplitter(int documentBytesMax, long valuesMax, Consumer<byte[]> documents) {
         this.valuesMax = valuesMax;
         this.documentBytesMax = documentBytesMax;
         this.documents = documents;
@@ -64,15 +62,24 @@ public final class JsonSplitter {
         feed(bytes, /* onlyFirst= */ false);
     }
 
-    /** Adds bytes up to the end of the first document. Whatever follows does not matter. */
+    /**
+     * Adds bytes up to the end of the first document. Whatever follows does not matter. The
+     * document stays here until {@link #end}, because its request may still have to wait.
+     */
     public void feedFirst(ByteBuf bytes) throws JsonSyntaxException {
+        keepsUntilEnd = true;
         feed(bytes, /* onlyFirst= */ true);
+    }
+
+    /** Whether any document has arrived as a whole. */
+    public boolean hasCompleted() {
+        return hasCompleted;
     }
 
     /** Call this at the end of the body, which must not be in the middle of a document. */
     public void end() throws JsonSyntaxException {
-        if (state == State.NUMBER && depth == 0) {
-            complete();
+        if (isKept || (state == State.NUMBER && depth == 0)) {
+            passOn();
         }
         if (depth > 0 || document.size() > 0) {
             throw new JsonSyntaxException("unexpected EOF");
@@ -86,14 +93,11 @@ public final class JsonSplitter {
 
     /** Forgets that document, and frees its memory. */
     public void discard() {
-        if (document.size() > SMALL_BYTES) {
-            document = new ByteArrayOutputStream();
-        } else {
-            document.reset();
-        }
+        document.clear();
         state = State.VALUE;
         depth = 0;
         values = 0;
+        isKept = false;
     }
 
     /** Whether a document exceeded the limit of its size or of its values. */
@@ -114,22 +118,15 @@ public final class JsonSplitter {
         }
     }
 
-    /**
-     * Returns how many bytes it has taken. Most of a long body is base64, which must not occupy the
-     * event loop byte by byte.
-     */
+    /** Returns how many bytes it has taken. */
     private int feedSome(byte[] part, int from, int end) throws JsonSyntaxException {
         int room = state == State.STRING ? documentBytesMax - document.size() : 0;
-        int limit = from + Math.min(end - from, room);
-        int at = from;
-        while (at < limit && part[at] != '"' && part[at] != '\\' && (part[at] & 0xff) >= 0x20) {
-            at++;
-        }
+        int at = PlainText.end(part, from, from + Math.min(end - from, room));
         if (at == from) {
             feed(part[from]);
             return 1;
         }
-        document.write(part, from, at - from);
+        document.add(part, from, at);
         return at - from;
     }
 
@@ -145,7 +142,7 @@ public final class JsonSplitter {
             tooLarge = true;
             throw new JsonSyntaxException("document larger than " + documentBytesMax + " bytes");
         }
-        document.write(b);
+        document.add(b);
         step((char) (b & 0xff));
     }
 
@@ -294,7 +291,7 @@ public final class JsonSplitter {
         if (depth == DEPTH_MAX) {
             throw new JsonSyntaxException("exceeded max depth");
         }
-        inObject[depth] = object;
+        inObject.set(depth, object);
         depth++;
         state = next;
     }
@@ -308,18 +305,23 @@ public final class JsonSplitter {
         if (depth == 0) {
             complete();
         } else {
-            state = inObject[depth - 1] ? State.AFTER_MEMBER : State.AFTER_ELEMENT;
+            state = inObject.get(depth - 1) ? State.AFTER_MEMBER : State.AFTER_ELEMENT;
         }
     }
 
     private void complete() throws JsonSyntaxException {
-        String text = document.toString(StandardCharsets.UTF_8);
-        boolean isReplaced =
-                text.indexOf(REPLACEMENT) >= 0
-                        && !UnsafeByteOperations.unsafeWrap(document.toByteArray()).isValidUtf8();
-        discard();
         hasCompleted = true;
-        if (isReplaced) {
+        // A number ends at a byte that is no part of it, and that would be added next.
+        isKept = keepsUntilEnd && state != State.NUMBER;
+        if (!isKept) {
+            passOn();
+        }
+    }
+
+    private void passOn() throws JsonSyntaxException {
+        byte[] text = document.take();
+        discard();
+        if (!UnsafeByteOperations.unsafeWrap(text).isValidUtf8()) {
             throw new JsonSyntaxException("invalid UTF-8");
         }
         documents.accept(text);

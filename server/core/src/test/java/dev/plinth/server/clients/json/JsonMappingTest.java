@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class JsonMappingTest {
     private static Message parse(String document) throws JsonSyntaxException {
-        return JsonMapping.parse(document, TxnRequest.getDefaultInstance());
+        return JsonMapping.parse(JsonMapping.utf8(document), TxnRequest.getDefaultInstance());
     }
 
     @ParameterizedTest

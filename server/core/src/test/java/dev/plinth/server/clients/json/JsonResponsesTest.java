@@ -88,7 +88,7 @@ class JsonResponsesTest {
         return all.toString(UTF_8);
     }
 
-    private static Message random(Message.Builder builder, Random random, int depth) {
+    static Message random(Message.Builder builder, Random random, int depth) {
         for (FieldDescriptor field : builder.getDescriptorForType().getFields()) {
             boolean isTooDeep =
                     depth == DEPTH_MAX && field.getType() == FieldDescriptor.Type.MESSAGE;

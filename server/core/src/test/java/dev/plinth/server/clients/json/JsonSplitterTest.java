@@ -10,11 +10,13 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class JsonSplitterTest {
-    private static final int BYTES_MAX = 4096;
+    private static final int BYTES_MAX = 10_000;
     private static final int DEPTH_MAX = 1000;
 
     private final List<String> documents = new ArrayList<>();
-    private final JsonSplitter splitter = new JsonSplitter(BYTES_MAX, BYTES_MAX, documents::add);
+    private final JsonSplitter splitter =
+            new JsonSplitter(
+                    BYTES_MAX, BYTES_MAX, bytes -> documents.add(new String(bytes, UTF_8)));
 
     private void feed(String text) throws JsonSyntaxException {
         splitter.feed(Unpooled.wrappedBuffer(text.getBytes(UTF_8)));
@@ -54,6 +56,42 @@ class JsonSplitterTest {
         assertThatThrownBy(() -> feed("\"one\ntwo\""))
                 .isInstanceOf(JsonSyntaxException.class)
                 .hasMessage("invalid character '\\n' in string literal");
+    }
+
+    @Test
+    void longDocumentKeepsItsBytes() throws JsonSyntaxException {
+        for (int length : new int[] {4095, 4096, 4097, 8192, 8193}) {
+            StringBuilder document = new StringBuilder("[0");
+            while (document.length() < length - 20) {
+                document.append(",\"x").append(document.length()).append('"');
+            }
+            document.repeat(' ', length - 1 - document.length());
+            feed(document.append(']').toString());
+            assertThat(documents.getLast()).isEqualTo(document.toString());
+        }
+    }
+
+    @Test
+    void firstDocumentWaitsOffTheHeapUntilTheEnd() throws JsonSyntaxException {
+        String document = "[\"" + "x".repeat(5000) + "\"]";
+        splitter.feedFirst(Unpooled.copiedBuffer(document + "no JSON", UTF_8));
+        assertThat(splitter.hasCompleted()).isTrue();
+        assertThat(documents).isEmpty();
+        splitter.end();
+        assertThat(documents).containsExactly(document);
+        assertThat(splitter.pendingBytes()).isZero();
+    }
+
+    @Test
+    void specialByteIsFoundAtEachPlaceOfAWord() {
+        for (int value = 0; value < 256; value++) {
+            boolean isSpecial = value < ' ' || value == '"' || value == '\\';
+            for (int at = 0; at < 20; at++) {
+                byte[] text = "x".repeat(20).getBytes(UTF_8);
+                text[at] = (byte) value;
+                assertThat(PlainText.end(text, 0, text.length)).isEqualTo(isSpecial ? at : 20);
+            }
+        }
     }
 
     @Test

@@ -1,0 +1,69 @@
+package dev.plinth.server.clients.json;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * The bytes of a document that is still arriving. Only its latest part is on the heap. A long
+ * request may wait for its turn, and would move to the old generation meanwhile. A flood of them
+ * would then stop all keyspaces with full collections. Not thread-safe.
+ */
+final class DocumentBuffer {
+    private static final int PART_BYTES = JsonSplitter.SMALL_BYTES;
+    private static final int FIRST_BYTES = 128;
+
+    private final List<ByteBuf> fullParts = new ArrayList<>();
+    private byte[] latest = new byte[FIRST_BYTES];
+    private int latestBytes;
+
+    int size() {
+        return fullParts.size() * PART_BYTES + latestBytes;
+    }
+
+    void add(byte value) {
+        makeRoom(1);
+        latest[latestBytes++] = value;
+    }
+
+    void add(byte[] bytes, int from, int to) {
+        for (int at = from; at < to; ) {
+            makeRoom(to - at);
+            int count = Math.min(to - at, latest.length - latestBytes);
+            System.arraycopy(bytes, at, latest, latestBytes, count);
+            latestBytes += count;
+            at += count;
+        }
+    }
+
+    private void makeRoom(int wanted) {
+        if (latestBytes == PART_BYTES) {
+            fullParts.add(ByteBufAllocator.DEFAULT.ioBuffer(PART_BYTES).writeBytes(latest));
+            latestBytes = 0;
+        } else if (latest.length < PART_BYTES && latest.length - latestBytes < wanted) {
+            latest = Arrays.copyOf(latest, Math.min(2 * latest.length + wanted, PART_BYTES));
+        }
+    }
+
+    /** Returns all bytes, and forgets them. */
+    byte[] take() {
+        byte[] all = new byte[size()];
+        int at = 0;
+        for (ByteBuf part : fullParts) {
+            part.readBytes(all, at, PART_BYTES);
+            at += PART_BYTES;
+        }
+        System.arraycopy(latest, 0, all, at, latestBytes);
+        clear();
+        return all;
+    }
+
+    /** The owner must end with this or with {@link #take}, or the native memory stays in use. */
+    void clear() {
+        fullParts.forEach(ByteBuf::release);
+        fullParts.clear();
+        latestBytes = 0;
+    }
+}
