@@ -5,6 +5,7 @@ import dev.plinth.client.TlsConfig;
 import dev.plinth.lab.compare.FirstRequests;
 import dev.plinth.lab.keyspaces.TrainingKeyspaces;
 import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.JsonLoop;
 import dev.plinth.lab.load.WatchFanOut;
 import dev.plinth.lab.load.Workload;
 import io.grpc.ManagedChannel;
@@ -18,6 +19,9 @@ final class TrainingLoad {
     private static final int KEYS = 10_000;
     private static final int PUTS = 15_000;
     private static final int READS = 6_000;
+    private static final int JSON_CALLS = 3_000;
+    private static final int JSON_CLIENTS = 128;
+    private static final int JSON_LARGE_BYTES = 20_000;
 
     /** Each with a lease, a watch, a request in JSON and logins. */
     private static final int SESSIONS = 2;
@@ -66,11 +70,22 @@ final class TrainingLoad {
             loop.run(Workload.TXN, requests, 32, READS);
             loop.run(Workload.TXN_10, requests, 4, READS / 20);
         }
+        loadGateway(endpoint, requests);
         try (WatchFanOut watchers = new WatchFanOut(endpoint, requests.key(0), 100, 10, 2)) {
             watchers.run(100, requests.value(), 100);
         }
         for (int i = 0; i < SESSIONS; i++) {
             var _ = FirstRequests.of(endpoint, 0);
         }
+    }
+
+    /** Otherwise, a flood of JSON would begin in the interpreter, and hold up all other calls. */
+    private static void loadGateway(String endpoint, Workload.Requests requests)
+            throws IOException, InterruptedException {
+        Workload.Requests large = Workload.Requests.of(1, JSON_LARGE_BYTES);
+        new JsonLoop(endpoint, "/v3/kv/put", large::put).run(1, JSON_CALLS / 30);
+        new JsonLoop(endpoint, "/v3/kv/put", requests::put).run(JSON_CLIENTS, JSON_CALLS);
+        new JsonLoop(endpoint, "/v3/kv/range", number -> requests.get(number, false))
+                .run(JSON_CLIENTS, JSON_CALLS);
     }
 }
