@@ -1,12 +1,9 @@
 package dev.plinth.keyspaces.entrance;
 
+import dev.plinth.keyspaces.replica.PortHosts;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.observe.Log;
-import io.netty.util.NetUtil;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -32,41 +29,9 @@ final class OwnPorts {
     private @Nullable Set<Integer> followed;
 
     OwnPorts(List<ListenUrl> clientUrls, Opener opener, Log log) {
-        this.hosts = distinct(clientUrls);
+        this.hosts = PortHosts.of(clientUrls);
         this.opener = opener;
         this.log = log;
-    }
-
-    /**
-     * URLs that differ only in their ports would now need the same socket. The one with TLS wins,
-     * so that no keyspace is easier to reach than the operator meant.
-     */
-    private static List<ListenUrl> distinct(List<ListenUrl> urls) {
-        List<ListenUrl> chosen = new ArrayList<>();
-        urls.stream()
-                .filter(url -> !url.isUnix())
-                .sorted(
-                        Comparator.comparing((ListenUrl url) -> !url.isSecure())
-                                .thenComparing(url -> url.plain() != null)
-                                .thenComparing(url -> !address(url).isAnyLocalAddress()))
-                .forEachOrdered(url -> {
-                    if (chosen.stream().noneMatch(other -> overlap(address(url), address(other)))) {
-                        chosen.add(url);
-                    }
-                });
-        return chosen;
-    }
-
-    private static boolean overlap(InetAddress one, InetAddress other) {
-        return one.equals(other) || one.isAnyLocalAddress() || other.isAnyLocalAddress();
-    }
-
-    /** The host of a URL to listen on is empty, an IP address or {@code localhost}. */
-    private static InetAddress address(ListenUrl url) {
-        return Objects.requireNonNullElse(
-                NetUtil.createInetAddressFromIpAddressString(
-                        url.host().isEmpty() ? "0.0.0.0" : url.host()),
-                InetAddress.getLoopbackAddress());
     }
 
     private static ListenUrl at(ListenUrl url, int port) {

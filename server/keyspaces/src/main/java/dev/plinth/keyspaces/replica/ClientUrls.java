@@ -15,11 +15,15 @@ final class ClientUrls {
 
     /**
      * @param advertised the member's own client URLs
+     * @param listening the URLs on which it listens for clients
      */
-    static List<String> of(Address address, List<ListenUrl> advertised) {
+    static List<String> of(Address address, List<ListenUrl> advertised, List<ListenUrl> listening) {
+        boolean servesPlain =
+                PortHosts.of(listening).stream()
+                        .anyMatch(url -> !url.isSecure() || url.plain() != null);
         return advertised.stream()
                 .flatMap(url -> url.served().stream())
-                .filter(url -> !url.isUnix())
+                .filter(url -> !url.isUnix() && (url.isSecure() || servesPlain))
                 .flatMap(url -> Stream.ofNullable(of(address, url)))
                 .distinct()
                 .toList();

@@ -146,7 +146,9 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                         main.config().identity().name(),
                         peerUrls(replicaId),
                         ClientUrls.of(
-                                keyspace.address(), main.config().cluster().advertiseClient()),
+                                keyspace.address(),
+                                main.config().cluster().advertiseClient(),
+                                main.config().listeners().client()),
                         false);
         create(
                 keyspace,

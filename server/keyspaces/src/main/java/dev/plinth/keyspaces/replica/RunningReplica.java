@@ -50,6 +50,7 @@ final class RunningReplica implements Replica {
     private final ReplicaLife life;
     private final RunningParts parts;
     private final List<ListenUrl> advertised;
+    private final List<ListenUrl> listening;
     private final List<MemberExtension> extensions;
     private final OpenedMember opened;
     private final GroupSettings settings;
@@ -103,6 +104,7 @@ final class RunningReplica implements Replica {
         this.life = life;
         this.parts = parts;
         advertised = shared.main().config().cluster().advertiseClient();
+        listening = shared.main().config().listeners().client();
         isActive = keyspace.state() == Keyspace.State.ACTIVE;
         extensions = extensions(shared.extensions(), around);
         MemberExtension features = shared.features().apply(new Host(keyspace.name()));
@@ -132,7 +134,7 @@ final class RunningReplica implements Replica {
         settings = new GroupSettings(consensus.member(), around, shared::version, this::announced);
         AgentRunner.Driver publisher = threads.agents().drive(settings, AgentRunner.Work.UPKEEP);
         settings.wakeWith(publisher::wake);
-        settings.publish(ClientUrls.of(keyspace.address(), advertised));
+        settings.publish(ClientUrls.of(keyspace.address(), advertised, listening));
         consensus.onStatus(this::changed);
         opened.membership().onChange(this::changed);
         startFiller(threads.agents());
@@ -331,7 +333,7 @@ final class RunningReplica implements Replica {
         isActive = keyspace.state() == Keyspace.State.ACTIVE;
         tellExtensions();
         opened.quota().limitTo(keyspace.quotaBytes());
-        settings.publish(ClientUrls.of(keyspace.address(), advertised));
+        settings.publish(ClientUrls.of(keyspace.address(), advertised, listening));
     }
 
     @Override

@@ -11,7 +11,8 @@ class ClientUrlsTest {
     private static List<String> urls(int port, List<String> serverNames, List<String> clientNames) {
         return ClientUrls.of(
                 new Address(port, serverNames, clientNames),
-                ListenUrl.parseList("http://a:1,https://[::1]:2,unix://socket"));
+                ListenUrl.parseList("http://a:1,https://[::1]:2,unix://socket"),
+                ListenUrl.parseList("http://0.0.0.0:1"));
     }
 
     @Test
@@ -21,5 +22,19 @@ class ClientUrlsTest {
         assertThat(urls(0, List.of("shop.db"), List.of())).containsExactly("https://shop.db:2");
         assertThat(urls(0, List.of(), List.of("c"))).containsExactly("https://[::1]:2");
         assertThat(urls(0, List.of(), List.of())).isEmpty();
+    }
+
+    @Test
+    void ownPortIsPublishedOnlyWithTheSchemesThatItServes() {
+        assertThat(urlsFor("http://127.0.0.1:1,https://0.0.0.0:2")).containsExactly("https://b:9");
+        assertThat(urlsFor("http://127.0.0.1:1,https://127.0.0.2:2"))
+                .containsExactly("http://a:9", "https://b:9");
+    }
+
+    private static List<String> urlsFor(String listening) {
+        return ClientUrls.of(
+                new Address(9, List.of(), List.of()),
+                ListenUrl.parseList("http://a:1,https://b:2"),
+                ListenUrl.parseList(listening));
     }
 }

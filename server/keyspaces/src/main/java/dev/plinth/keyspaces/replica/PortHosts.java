@@ -1,0 +1,46 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.server.shared.config.ListenUrl;
+import io.netty.util.NetUtil;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+
+/** Chooses those of a member's listen URLs on whose hosts a keyspace's own port opens. */
+public final class PortHosts {
+    private PortHosts() {}
+
+    /**
+     * URLs that differ only in their ports would now need the same socket. The one with TLS wins,
+     * so that no keyspace is easier to reach than the operator meant.
+     */
+    public static List<ListenUrl> of(List<ListenUrl> urls) {
+        List<ListenUrl> chosen = new ArrayList<>();
+        urls.stream()
+                .filter(url -> !url.isUnix())
+                .sorted(
+                        Comparator.comparing((ListenUrl url) -> !url.isSecure())
+                                .thenComparing(url -> url.plain() != null)
+                                .thenComparing(url -> !address(url).isAnyLocalAddress()))
+                .forEachOrdered(url -> {
+                    if (chosen.stream().noneMatch(other -> overlap(address(url), address(other)))) {
+                        chosen.add(url);
+                    }
+                });
+        return chosen;
+    }
+
+    private static boolean overlap(InetAddress one, InetAddress other) {
+        return one.equals(other) || one.isAnyLocalAddress() || other.isAnyLocalAddress();
+    }
+
+    /** The host of a URL to listen on is empty, an IP address or {@code localhost}. */
+    private static InetAddress address(ListenUrl url) {
+        return Objects.requireNonNullElse(
+                NetUtil.createInetAddressFromIpAddressString(
+                        url.host().isEmpty() ? "0.0.0.0" : url.host()),
+                InetAddress.getLoopbackAddress());
+    }
+}
