@@ -96,6 +96,8 @@ archive_flags() {
 # for leaks wraps some buffers and records their stack traces, which is for tests.
 netty_flags="-Dio.netty.machineId=02:00:00:00:00:01 -Dio.netty.jfr.enabled=false"
 netty_flags="$netty_flags -Dio.netty.leakDetection.level=disabled"
+# shellcheck disable=SC2086  # split the flags into words
+! user_sets -Dio.netty. || netty_flags=$(defaults $netty_flags)
 
 # Only walio and Netty may call native code. The JVM can grant this to single modules, so these two are on the module
 # path. The server, protobuf and gRPC do not need it. They are on the class path, because not all of their jars are

@@ -56,6 +56,15 @@ class JvmFlagsTest {
     }
 
     @Test
+    void usersNettyPropertyReplacesOurs() throws IOException {
+        Map<String, String> options =
+                Map.of("PLINTH_JAVA_OPTS", "-Dio.netty.leakDetection.level=paranoid");
+        assertThat(words("dist=/none; path_flags", options))
+                .contains("-Dio.netty.jfr.enabled=false")
+                .doesNotContain("-Dio.netty.leakDetection.level=disabled");
+    }
+
+    @Test
     void withoutLimitsTheHostCounts() throws IOException {
         write("sys/fs/cgroup/cpu.max", "max 100000");
         write("sys/fs/cgroup/memory.max", "max");
