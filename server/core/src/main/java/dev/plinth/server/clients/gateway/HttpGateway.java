@@ -22,7 +22,9 @@ import dev.plinth.server.clients.status.Site;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.json.JsonStrings;
 import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.shared.threads.LoopTurns;
 import dev.plinth.server.shared.tls.RemoteIdentity;
+import dev.plinth.walio.io.SystemClock;
 import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
@@ -33,6 +35,7 @@ import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.QueryStringDecoder;
+import io.netty.util.concurrent.EventExecutor;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -52,12 +55,22 @@ public final class HttpGateway implements DispatchedHttp {
     private static final Pattern METADATA_NAME = Pattern.compile("[0-9a-z_.-]+");
     private static final Pattern TIMEOUT = Pattern.compile("[0-9]{1,18}[HMSmun]");
 
+    // For the HTTP/1.1 connections of this store; see LoopTurns.
+    static final int REQUESTS_PER_ROUND = 8;
+    private static final long NANOS_PER_EXTRA = 500_000;
+
+    /** These have a line of their own, so that they never wait behind a flood of other requests. */
+    private static final Pattern VITAL_PATH =
+            Pattern.compile("/(health|livez|readyz|v3(beta)?/(lease/keepalive|kv/compaction))");
+
     private final LocalServices services;
     private final StatusEndpoints endpoints;
     private final HttpOptions options;
     private final BooleanSupplier isAuthEnabled;
     private final List<Site> sites;
     private final JsonShape.Shapes shapes = new JsonShape.Shapes();
+    private final LoopTurns turns = newTurns();
+    private final LoopTurns vitalTurns = newTurns();
     private final Executor background;
     private final Executor parsers;
 
@@ -96,6 +109,17 @@ public final class HttpGateway implements DispatchedHttp {
         var _ =
                 new JsonResponses(RangeResponse.getDescriptor(), false, new JsonShape.Shapes())
                         .whole(RangeResponse.newBuilder().setCount(1).build().toByteArray());
+    }
+
+    @Override
+    public boolean takesTurn(HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
+        boolean isVital = VITAL_PATH.matcher(request.uri()).lookingAt();
+        return (isVital ? vitalTurns : turns).take(loop, begin);
+    }
+
+    private static LoopTurns newTurns() {
+        return new LoopTurns(
+                REQUESTS_PER_ROUND, NANOS_PER_EXTRA, new SystemClock()::monotonicNanos);
     }
 
     @Override

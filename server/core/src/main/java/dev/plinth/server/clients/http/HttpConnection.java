@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.json.JsonMapping;
+import dev.plinth.server.shared.threads.LoopTurns;
 import dev.plinth.server.shared.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -58,6 +60,11 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
          */
         default int webSocketBytesMax(HttpRequest request, @Nullable RemoteIdentity identity) {
             return 0;
+        }
+
+        /** Returns false if a request must wait; see {@link LoopTurns#take}. */
+        default boolean takesTurn(HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
+            return true;
         }
     }
 
@@ -96,7 +103,16 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
     /** True after the client has closed its half of the connection. */
     private boolean hasInputEnded;
 
+    /** For the next request. */
+    private Turn turn = Turn.NOT_ASKED;
+
     private @Nullable Future<?> bodyDeadline;
+
+    private enum Turn {
+        NOT_ASKED,
+        AWAITED,
+        GIVEN
+    }
 
     /**
      * @param decoded called for each received message
@@ -142,11 +158,40 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
         }
         draining = true;
         while (!ahead.isEmpty() && !(exchange != null && bodyEnded) && hasRoom(ctx)) {
+            if (ahead.peek() instanceof HttpRequest request && !takesTurn(ctx, request)) {
+                break;
+            }
             Object message = ahead.remove();
             aheadWeight -= WeighingDecoder.weigh(message);
             handle(ctx, message);
         }
         draining = false;
+    }
+
+    private boolean takesTurn(ChannelHandlerContext ctx, HttpRequest request) {
+        boolean passes =
+                switch (turn) {
+                    case NOT_ASKED ->
+                            dispatcher.takesTurn(request, ctx.executor(), () -> turnCame(ctx));
+                    case AWAITED -> false;
+                    case GIVEN -> true;
+                };
+        turn = passes ? Turn.NOT_ASKED : Turn.AWAITED;
+        return passes;
+    }
+
+    private boolean turnCame(ChannelHandlerContext ctx) {
+        if (!ctx.channel().isActive()) {
+            return false;
+        }
+        turn = Turn.GIVEN;
+        try {
+            readOn(ctx);
+        } catch (RuntimeException | Error fault) {
+            // No handler of the connection sees this, so its client would wait for ever.
+            exceptionCaught(ctx, fault);
+        }
+        return true;
     }
 
     private boolean hasRoom(ChannelHandlerContext ctx) {

@@ -113,6 +113,8 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
         before.writeAndFlush(WebSocketHandshake.response(request))
                 .addListener(ChannelFutureListener.CLOSE_ON_FAILURE);
         ChannelPipeline pipeline = before.pipeline();
+        // It would take the first frame for the start of a request.
+        var _ = pipeline.remove(HeaderDeadline.class);
         String decoder = pipeline.context(HttpRequestDecoder.class).name();
         pipeline.addBefore(decoder, null, new WebSocket13FrameEncoder(false));
         pipeline.replace(before.handler(), null, connection);

@@ -6,6 +6,7 @@ import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.SinkLoggerFinder;
 import dev.plinth.server.shared.threads.FairReads;
+import dev.plinth.server.shared.threads.LoopTurns;
 import dev.plinth.server.shared.tls.ServerTls;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.bootstrap.ServerBootstrap;
@@ -92,6 +93,7 @@ public final class ClientListener implements AutoCloseable {
                         options.keepAliveTimeoutNanos(),
                         options.memory().isTight(),
                         streamsMaxWarning(options.concurrentStreamsMax()));
+        LoopTurns turns = HandshakeTurn.newTurns();
         ServerBootstrap bootstrap =
                 transport
                         .bootstrap(address, options.connections())
@@ -109,6 +111,9 @@ public final class ClientListener implements AutoCloseable {
                                             // may have missed it among its connections.
                                             var _ = connection.close();
                                             return;
+                                        }
+                                        if (tls != null) {
+                                            connection.pipeline().addLast(new HandshakeTurn(turns));
                                         }
                                         Routing.begin(
                                                 connection,

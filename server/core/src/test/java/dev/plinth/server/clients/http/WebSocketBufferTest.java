@@ -9,8 +9,11 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.handler.codec.http.HttpRequest;
+import io.netty.util.concurrent.EventExecutor;
 import java.util.Objects;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -33,6 +36,12 @@ final class WebSocketBufferTest {
                 @Nullable RemoteIdentity identity) {
             responder = response;
             return this;
+        }
+
+        @Override
+        public boolean takesTurn(HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
+            loop.execute(begin::getAsBoolean);
+            return false;
         }
 
         @Override
@@ -65,6 +74,14 @@ final class WebSocketBufferTest {
     @AfterEach
     void close() {
         channel.finishAndReleaseAll();
+    }
+
+    @Test
+    void socketWhoseRequestHasWaitedHasNoDeadlineForHeaders() {
+        beginFrame();
+        channel.advanceTimeBy(HttpPipeline.HEADERS_SECONDS + 1, TimeUnit.SECONDS);
+        channel.runScheduledPendingTasks();
+        assertThat(channel.isOpen()).isTrue();
     }
 
     /** Sends the head of a masked text frame. */

@@ -1,0 +1,82 @@
+package dev.plinth.server.clients.listener;
+
+import dev.plinth.server.shared.threads.LoopTurns;
+import dev.plinth.walio.io.SystemClock;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.util.ReferenceCountUtil;
+import java.util.ArrayDeque;
+
+/**
+ * Holds back the first bytes of a TLS connection until it has a turn, and then leaves. Answering
+ * them takes a key exchange and a signature. Belongs to the event loop.
+ */
+final class HandshakeTurn extends ChannelInboundHandlerAdapter {
+    static final int PER_ROUND = 1;
+    private static final long NANOS_PER_EXTRA = 2_000_000;
+
+    /** The first byte of TLS. A port may also take plain connections, which do not wait. */
+    private static final byte HANDSHAKE = 22;
+
+    private final LoopTurns turns;
+    private final ArrayDeque<ByteBuf> held = new ArrayDeque<>(1);
+
+    HandshakeTurn(LoopTurns turns) {
+        this.turns = turns;
+    }
+
+    /** The turns for the connections of one listener. */
+    static LoopTurns newTurns() {
+        return new LoopTurns(PER_ROUND, NANOS_PER_EXTRA, new SystemClock()::monotonicNanos);
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext ctx, Object bytes) {
+        if (held.isEmpty() && passes(ctx, (ByteBuf) bytes)) {
+            ctx.pipeline().remove(this);
+            ctx.fireChannelRead(bytes);
+        } else {
+            // The buffer of a read is far larger, and thousands of connections may wait.
+            held.add(Unpooled.copiedBuffer((ByteBuf) bytes));
+            ReferenceCountUtil.release(bytes);
+            ctx.channel().config().setAutoRead(false);
+        }
+    }
+
+    private boolean passes(ChannelHandlerContext ctx, ByteBuf first) {
+        return !first.isReadable()
+                || first.getByte(first.readerIndex()) != HANDSHAKE
+                || turns.take(ctx.executor(), () -> turnCame(ctx));
+    }
+
+    /** The handlers of TLS would ask for another read. */
+    @Override
+    public void channelReadComplete(ChannelHandlerContext ctx) {
+        if (held.isEmpty()) {
+            ctx.fireChannelReadComplete();
+        }
+    }
+
+    private boolean turnCame(ChannelHandlerContext ctx) {
+        if (ctx.isRemoved() || !ctx.channel().isActive()) {
+            return false;
+        }
+        ctx.channel().config().setAutoRead(true);
+        while (!held.isEmpty()) {
+            ctx.fireChannelRead(held.remove());
+        }
+        ctx.fireChannelReadComplete();
+        if (!ctx.isRemoved()) {
+            ctx.pipeline().remove(this);
+        }
+        return true;
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext ctx) {
+        held.forEach(ByteBuf::release);
+        held.clear();
+    }
+}

@@ -1,0 +1,53 @@
+package dev.plinth.server.clients.listener;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.shared.threads.LoopTurns;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.embedded.EmbeddedChannel;
+import org.junit.jupiter.api.Test;
+
+final class HandshakeTurnTest {
+    private final LoopTurns turns = new LoopTurns(HandshakeTurn.PER_ROUND, 1, () -> 0);
+    private final EmbeddedChannel channel = new EmbeddedChannel(new HandshakeTurn(turns));
+    private final ByteBuf hello = Unpooled.buffer().writeByte(22);
+
+    @Test
+    void firstHandshakeOfARoundPasses() {
+        channel.pipeline().fireChannelRead(hello);
+        assertThat(channel.inboundMessages()).containsExactly(hello);
+        assertThat(channel.pipeline().get(HandshakeTurn.class)).isNull();
+    }
+
+    @Test
+    void secondHandshakeWaitsForTheNextRound() {
+        arriveSecond();
+        assertThat(channel.inboundMessages()).isEmpty();
+        assertThat(channel.config().isAutoRead()).isFalse();
+        channel.runPendingTasks();
+        assertThat(channel.inboundMessages()).containsExactly(Unpooled.buffer().writeByte(22));
+        assertThat(channel.config().isAutoRead()).isTrue();
+        assertThat(channel.pipeline().get(HandshakeTurn.class)).isNull();
+    }
+
+    @Test
+    void closedConnectionGetsNoHandshake() {
+        arriveSecond();
+        channel.unsafe().close(channel.voidPromise());
+        channel.runPendingTasks();
+        assertThat(channel.inboundMessages()).isEmpty();
+    }
+
+    @Test
+    void plainConnectionDoesNotWait() {
+        hello.setByte(0, 'G');
+        arriveSecond();
+        assertThat(channel.inboundMessages()).containsExactly(hello);
+    }
+
+    private void arriveSecond() {
+        assertThat(turns.take(channel.eventLoop(), () -> true)).isTrue();
+        channel.pipeline().fireChannelRead(hello).fireChannelReadComplete();
+    }
+}
