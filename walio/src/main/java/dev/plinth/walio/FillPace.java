@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>Zeros save a commit the same time whatever its size, and double what the disk has to write. So
  * a filler that is behind pauses while the commits are large, and finally only reserves the rest.
+ * If the flood ends before that, the missing zeros are spread over the room that is left.
  *
  * <p>An elastic log gets nothing while it is idle, and its first piece only after a quarter of the
  * current segment. By then, its pace is known.
@@ -31,6 +32,9 @@ final class FillPace {
     /** A few small commits between large ones do not end a flood. */
     static final int SMALL_COMMITS_AFTER_FLOOD = 8;
 
+    /** Fewer missing zeros come at once, or a steady mix of commits would put them off for ever. */
+    private static final long CATCH_UP_BYTES_MAX = 4 << 20;
+
     private static final long NEVER = Long.MAX_VALUE;
 
     private final boolean isElastic;
@@ -39,6 +43,13 @@ final class FillPace {
 
     /** Where the log was in its segment when the work on the next one began. */
     private long start;
+
+    /** Whether the filler has paused for large commits. */
+    private boolean isPaused;
+
+    // Where the log and the zeros were at the end of the last long pause; 0 without one.
+    private long resumedPosition;
+    private long resumedZeros;
 
     // Each side writes its field before it reads the other's, so no wake-up is lost.
     private volatile long position;
@@ -93,6 +104,13 @@ final class FillPace {
      * makes one due.
      */
     int takePiece(long zeroedTo, long nowNanos) {
+        if (isPaused && !areCommitsLarge) {
+            isPaused = false;
+            if (position >= duePosition(zeroedTo + CATCH_UP_BYTES_MAX)) {
+                resumedPosition = position;
+                resumedZeros = zeroedTo;
+            }
+        }
         long due = duePosition(zeroedTo);
         wakePosition = due;
         long reached = position;
@@ -105,6 +123,7 @@ final class FillPace {
             return 0;
         }
         if (isOutpaced(zeroedTo) && !isIdle) {
+            isPaused = true;
             return 0; // Each commit wakes the filler, and the flood may end.
         }
         wakePosition = NEVER;
@@ -144,11 +163,14 @@ final class FillPace {
     /** Call this when the segment is complete or abandoned. */
     void end() {
         wakePosition = NEVER;
+        isPaused = false;
+        resumedPosition = 0;
+        resumedZeros = 0;
     }
 
     private long duePosition(long zeroedTo) {
-        double share = (double) zeroedTo / nextBytes;
-        long from = firstPosition();
+        double share = (double) (zeroedTo - resumedZeros) / Math.max(1, nextBytes - resumedZeros);
+        long from = Math.max(firstPosition(), resumedPosition);
         double span = Math.max(0, currentBytes - from) * (isElastic ? 2.0 / 3 : 0.5);
         return from + (long) (share * span);
     }
