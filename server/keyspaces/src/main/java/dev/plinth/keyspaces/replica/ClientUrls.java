@@ -18,12 +18,11 @@ final class ClientUrls {
      * @param listening the URLs on which it listens for clients
      */
     static List<String> of(Address address, List<ListenUrl> advertised, List<ListenUrl> listening) {
-        boolean servesPlain =
-                PortHosts.of(listening).stream()
-                        .anyMatch(url -> !url.isSecure() || url.plain() != null);
         return advertised.stream()
                 .flatMap(url -> url.served().stream())
-                .filter(url -> !url.isUnix() && (url.isSecure() || servesPlain))
+                .filter(url ->
+                        !url.isUnix()
+                                && (url.isSecure() || PortHosts.mayServePlain(listening, url)))
                 .flatMap(url -> Stream.ofNullable(of(address, url)))
                 .distinct()
                 .toList();

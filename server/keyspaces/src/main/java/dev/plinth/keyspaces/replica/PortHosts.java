@@ -32,6 +32,16 @@ public final class PortHosts {
         return chosen;
     }
 
+    /** Whether a client without TLS can use that port on a host. A name may mean any address. */
+    static boolean mayServePlain(List<ListenUrl> listening, ListenUrl advertised) {
+        InetAddress host = NetUtil.createInetAddressFromIpAddressString(advertised.host());
+        List<ListenUrl> all = of(listening);
+        List<ListenUrl> onHost =
+                all.stream().filter(url -> host != null && overlap(host, address(url))).toList();
+        return (onHost.isEmpty() ? all : onHost)
+                .stream().anyMatch(url -> !url.isSecure() || url.plain() != null);
+    }
+
     private static boolean overlap(InetAddress one, InetAddress other) {
         return one.equals(other) || one.isAnyLocalAddress() || other.isAnyLocalAddress();
     }

@@ -31,6 +31,17 @@ class ClientUrlsTest {
                 .containsExactly("http://a:9", "https://b:9");
     }
 
+    @Test
+    void plainPortOnAnotherAddressDoesNotCount() {
+        String both = "http://10.0.0.1:1,https://10.0.0.1:2";
+        assertThat(
+                        ClientUrls.of(
+                                new Address(9, List.of(), List.of()),
+                                ListenUrl.parseList(both),
+                                ListenUrl.parseList(both + ",http://127.0.0.1:1")))
+                .containsExactly("https://10.0.0.1:9");
+    }
+
     private static List<String> urlsFor(String listening) {
         return ClientUrls.of(
                 new Address(9, List.of(), List.of()),
