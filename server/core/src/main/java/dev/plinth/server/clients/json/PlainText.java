@@ -9,6 +9,7 @@ final class PlainText {
     private static final VarHandle WORDS =
             MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
     private static final long EACH_BYTE = 0x0101_0101_0101_0101L;
+    private static final long HIGHEST_BITS = 0x8080_8080_8080_8080L;
 
     private PlainText() {}
 
@@ -29,6 +30,6 @@ final class PlainText {
         long quotes = (word ^ (EACH_BYTE * '"')) - EACH_BYTE;
         long backslashes = (word ^ (EACH_BYTE * '\\')) - EACH_BYTE;
         long controls = word - EACH_BYTE * ' ';
-        return ((quotes | backslashes | controls) & ~word & (EACH_BYTE * 0x80)) == 0;
+        return ((quotes | backslashes | controls) & ~word & HIGHEST_BITS) == 0;
     }
 }

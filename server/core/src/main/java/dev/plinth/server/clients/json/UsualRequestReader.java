@@ -162,7 +162,8 @@ final class UsualRequestReader {
             // The decoder has left the position where it was.
             decoded = Base64.getUrlDecoder().decode(base64);
         }
-        return UnsafeByteOperations.unsafeWrap(decoded.array(), 0, decoded.limit());
+        return UnsafeByteOperations.unsafeWrap(
+                decoded.array(), decoded.arrayOffset(), decoded.limit());
     }
 
     /** Some encoders escape slashes, plus signs or the padding, and some break the lines. */

@@ -40,7 +40,7 @@ final class WebSocketBufferTest {
 
         @Override
         public boolean takesTurn(HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
-            loop.execute(begin::getAsBoolean);
+            loop.execute(() -> assertThat(begin.getAsBoolean()).isTrue());
             return false;
         }
 
