@@ -38,10 +38,6 @@ public final class JsonLoop {
     /** The requests are encoded beforehand and repeat, so that the load costs little itself. */
     private static final int DISTINCT_REQUESTS = 64;
 
-    private static final String HEAD =
-            "POST %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: plinth-bench\r\nAccept: */*\r\n"
-                    + "Content-Type: application/json\r\nContent-Length: %d\r\n\r\n";
-
     private final InetSocketAddress address;
     private final List<ByteBuf> requests = new ArrayList<>();
     private volatile @Nullable String firstLoss;
@@ -57,9 +53,22 @@ public final class JsonLoop {
         for (int i = 0; i < DISTINCT_REQUESTS; i++) {
             // Gson escapes the padding of base64. Most clients do not.
             byte[] body = printer.print(numbered.apply(i)).replace("\\u003d", "=").getBytes(UTF_8);
-            byte[] head = HEAD.formatted(path, endpoint, body.length).getBytes(UTF_8);
+            byte[] head = head(endpoint, path, body.length).getBytes(UTF_8);
             requests.add(Unpooled.wrappedBuffer(head, body));
         }
+    }
+
+    private static String head(String endpoint, String path, int bodyBytes) {
+        return """
+        POST %s HTTP/1.1\r
+        Host: %s\r
+        User-Agent: plinth-bench\r
+        Accept: */*\r
+        Content-Type: application/json\r
+        Content-Length: %d\r
+        \r
+        """
+                .formatted(path, endpoint, bodyBytes);
     }
 
     /**
