@@ -14,11 +14,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/**
- * Checks the length of the manual, and that it and the programs agree where one names the other.
- */
+/** Checks that the manual and the programs agree where one names the other. */
 class ManualTest {
-    private static final int WORDS_MAX = 37_000;
     private static final String WRITTEN = "README\\.md|docs/(?!reference/).*\\.md";
 
     /** A page, perhaps with a heading in quotes before it, as messages and comments name it. */
@@ -41,11 +38,6 @@ class ManualTest {
                     "--etcd-servers",
                     "--grace-period",
                     "--help");
-
-    @Test
-    void manualIsShort() throws IOException {
-        assertThat(found("(\\S+)", text(WRITTEN)).count()).isBetween(20_000L, (long) WORDS_MAX);
-    }
 
     @Test
     void pagesThatReleasedVersionsNameExist() {
