@@ -95,8 +95,8 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     private final LogChange logChange;
     private final List<Runnable> onEnd = new ArrayList<>();
     private final List<Runnable> afterTurn = new ArrayList<>();
+    private final List<Runnable> onStart = new ArrayList<>();
 
-    private Runnable onStart = () -> {};
     private SimulatedDisk disk = new SimulatedDisk();
     private ServerConfig config;
     private LogRecord record;
@@ -310,9 +310,9 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         return disk;
     }
 
-    /** Sets what runs at each start, before the first entry is applied. */
+    /** Adds an action that runs at each start, before the first entry is applied. */
     public void onStart(Runnable action) {
-        onStart = action;
+        onStart.add(action);
     }
 
     /** Runs an action once, when the current process ends. */
@@ -330,7 +330,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     // --- faults ---
 
     /** Pauses the process. Whatever is sent to it waits in its sockets until it resumes. */
-    void pause(long nanos) {
+    public void pause(long nanos) {
         if (member != null && time.now() >= pausedUntil) {
             pausedSince = time.now();
             pausedUntil = time.now() + nanos;
@@ -373,7 +373,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     /** Makes the next sync of the log take this long, unless another one already hangs. */
-    void hangNextSync(long nanos) {
+    public void hangNextSync(long nanos) {
         hangNanos = nanos;
     }
 
@@ -382,7 +382,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
      *
      * @param nanosOfEntries how long a batch with so many entries takes
      */
-    void slowDownApply(LongUnaryOperator nanosOfEntries, long nanos) {
+    public void slowDownApply(LongUnaryOperator nanosOfEntries, long nanos) {
         batchNanos = nanosOfEntries;
         slowUntil = time.now() + nanos;
     }
@@ -469,7 +469,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
                 new LoopSchedule(
                         this, time, random, options.syncNanos() * options.slowness(random));
         schedule = loops;
-        run(ownLife, onStart::run);
+        run(ownLife, () -> onStart.forEach(Runnable::run));
         run(ownLife, () -> started.begin(loops::wake));
         loops.wakeAll();
     }
