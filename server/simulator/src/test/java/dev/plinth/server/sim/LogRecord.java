@@ -46,9 +46,11 @@ public final class LogRecord {
 
     /** The entries between two indexes, without these. */
     List<Entry> between(long after, long before) {
-        return kept.subMap(after, false, Math.max(after, before), false).values().stream()
-                .map(found -> found.entry)
-                .toList();
+        List<Entry> entries = new ArrayList<>();
+        for (Kept found : kept.subMap(after, false, Math.max(after, before), false).values()) {
+            entries.add(found.entry);
+        }
+        return entries;
     }
 
     /** Whether the entry, or a snapshot that covers it, would survive a power loss now. */

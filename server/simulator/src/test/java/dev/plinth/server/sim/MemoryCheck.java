@@ -47,7 +47,10 @@ final class MemoryCheck {
     void appending(List<Entry> entries) {
         List<Entry> backlog =
                 record.between(member.member().appliedIndex(), entries.getFirst().index());
-        long dataBytes = backlog.stream().mapToLong(Entry::dataLength).sum();
+        long dataBytes = 0;
+        for (Entry entry : backlog) {
+            dataBytes += entry.dataLength();
+        }
         require("entries that are not applied", dataBytes, limitBytes + foundBytes);
         largestBacklogBytes = Math.max(largestBacklogBytes, sizeOf(backlog) + sizeOf(entries));
 
@@ -60,7 +63,11 @@ final class MemoryCheck {
     }
 
     private static long sizeOf(List<Entry> entries) {
-        return entries.stream().mapToLong(Entry::encodedSize).sum();
+        long bytes = 0;
+        for (Entry entry : entries) {
+            bytes += entry.encodedSize();
+        }
+        return bytes;
     }
 
     private void require(String what, long bytes, long bytesMax) {

@@ -91,16 +91,20 @@ final class Content {
     void write(MemorySegment source, long position) {
         long length = source.byteSize();
         allocate(position, length);
+        // Most sectors of a write are unchanged, so only the others get a copy of their own.
+        byte[] updated = new byte[SECTOR];
         long done = 0;
         while (done < length) {
             long at = position + done;
             int inSector = (int) (at % SECTOR);
             int n = (int) Math.min(SECTOR - inSector, length - done);
             byte[] old = sector(at / SECTOR);
-            byte[] updated = old.clone();
+            if (n < SECTOR) {
+                System.arraycopy(old, 0, updated, 0, SECTOR);
+            }
             MemorySegment.copy(source, ValueLayout.JAVA_BYTE, done, updated, inSector, n);
             if (!Arrays.equals(old, updated) || abandoned.containsKey(at / SECTOR)) {
-                put(at / SECTOR, updated);
+                put(at / SECTOR, updated.clone());
             }
             done += n;
         }
