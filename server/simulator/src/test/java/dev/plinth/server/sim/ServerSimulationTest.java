@@ -2,15 +2,17 @@ package dev.plinth.server.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import dev.plinth.server.sim.ServerSimulation.Totals;
+import java.util.List;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
-/** Runs a few seeds in each build. For more, set {@code -Dplinth.server.sim.seeds=N}. */
+/**
+ * Checks that a few fixed seeds exercise what they should. {@code -Dplinth.server.sim.seeds=N} runs
+ * more. {@code .ci/campaign} runs new seeds, and replays one.
+ */
 class ServerSimulationTest {
     private static final long FIRST = Long.getLong("plinth.server.sim.first", 1);
     private static final int SEEDS = Integer.getInteger("plinth.server.sim.seeds", 5);
@@ -27,13 +29,20 @@ class ServerSimulationTest {
 
     @Test
     void clientsSeeOneConsistentStore() {
-        ServerSimulationCampaign.Totals totals =
-                ServerSimulationCampaign.run(FIRST, SEEDS, System.out::println);
-        System.out.println(totals);
-        assertThat(totals.runs()).isEqualTo(SEEDS);
-        assertThat(totals.answered()).as("%s", totals).isGreaterThan(100L * SEEDS);
-        assertThat(totals.faults()).as("%s", totals).isGreaterThan(SEEDS);
-        assertThat(totals.restores()).as("%s", totals).isGreaterThanOrEqualTo(SEEDS / 3);
+        List<Totals> runs =
+                LongStream.range(FIRST, FIRST + SEEDS).mapToObj(ServerSimulationTest::run).toList();
+        assertThat(runs.stream().mapToLong(Totals::answered).sum()).isGreaterThan(100L * SEEDS);
+        assertThat(runs.stream().mapToLong(Totals::faults).sum()).isGreaterThan(SEEDS);
+        assertThat(runs.stream().mapToLong(Totals::restores).sum())
+                .isGreaterThanOrEqualTo(SEEDS / 3);
+    }
+
+    private static Totals run(long seed) {
+        try {
+            return new ServerSimulation(SimulationOptions.draw(seed), null).run();
+        } catch (Violation e) {
+            throw new AssertionError("to see the trace: .ci/campaign replay server " + seed, e);
+        }
     }
 
     /** In the first seeds, no member leaves its entries to the log's files. */
@@ -43,7 +52,7 @@ class ServerSimulationTest {
         for (long seed : new long[] {36, 40}) {
             SimulationOptions options = SimulationOptions.draw(seed);
             assertThat(options.lacksOldEntries()).as("seed %d", seed).isTrue();
-            snapshots += new ServerSimulation(options, null).run().snapshots();
+            snapshots += run(seed).snapshots();
         }
         assertThat(snapshots).isPositive();
     }
@@ -59,18 +68,6 @@ class ServerSimulationTest {
 
     @Test
     void theSameSeedGivesTheSameRun() {
-        SimulationOptions options = SimulationOptions.draw(FIRST);
-        ServerSimulation.Totals first = new ServerSimulation(options, null).run();
-        ServerSimulation.Totals second = new ServerSimulation(options, null).run();
-        assertThat(second).as("seed %d", FIRST).isEqualTo(first);
-    }
-
-    @Test
-    @EnabledIfSystemProperty(named = "plinth.server.sim.seed", matches = "\\d+")
-    void replay() throws IOException {
-        long seed = Long.getLong("plinth.server.sim.seed");
-        Path file = Path.of("target", "server-simulation-" + seed + ".txt");
-        Files.write(file, ServerSimulationCampaign.trace(seed));
-        System.out.println("trace: " + file.toAbsolutePath());
+        assertThat(run(FIRST)).isEqualTo(run(FIRST));
     }
 }

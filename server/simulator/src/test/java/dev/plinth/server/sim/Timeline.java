@@ -55,9 +55,16 @@ public final class Timeline {
         events.add(new Event(now + Math.max(0, nanos), planned++, action));
     }
 
-    /** Runs all events that are due up to a time and advances the clock to it. */
+    /**
+     * Runs all events that are due up to a time and advances the clock to it.
+     *
+     * @throws Violation if the thread is interrupted, which is how a campaign ends a run that hangs
+     */
     public void passUntil(long time) {
         for (Event next = events.peek(); next != null && next.at <= time; next = events.peek()) {
+            if (Thread.currentThread().isInterrupted()) {
+                throw new Violation("hang", "interrupted at event " + happened);
+            }
             events.remove();
             now = Math.max(now, next.at);
             happened++;

@@ -9,6 +9,7 @@ import dev.plinth.server.sim.SimulatedMember.End;
 import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.Timeline;
 import dev.plinth.server.sim.Violation;
+import dev.plinth.server.sim.campaign.Outcome;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
@@ -56,6 +57,13 @@ public final class KeyspaceSimulation {
         memberOperator =
                 new Operator(time, options, world.machines, world.main.committed.quorums());
         operator = new KeyspaceOperator(world, replicaNemesis);
+    }
+
+    /** Runs one seed for a campaign. */
+    public static Outcome run(long seed, @Nullable Consumer<String> trace) {
+        KeyspaceSimulation simulation = new KeyspaceSimulation(seed, trace);
+        Totals totals = simulation.run();
+        return new Outcome(simulation.time.now(), totals);
     }
 
     /** The first violation among {@code count} seeds, with its seed, or an empty string. */

@@ -7,10 +7,7 @@ import dev.plinth.server.sim.PlantedBug;
 import dev.plinth.server.sim.ServerSimulationCampaign;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.walio.peers.Sizes;
-import java.io.IOException;
 import java.lang.classfile.CodeBuilder;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -24,8 +21,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Runs a few seeds in each build. {@code -Dplinth.keyspace.sim.seeds=N} runs more, and {@code
- * -Dplinth.keyspace.sim.seed=N} writes the trace of one to {@code target}.
+ * Checks that a few fixed seeds exercise what they should. {@code -Dplinth.keyspace.sim.seeds=N}
+ * runs more. {@code .ci/campaign} runs new seeds, and replays one.
  */
 class KeyspaceSimulationTest {
     private static final long FIRST = Long.getLong("plinth.keyspace.sim.first", 1);
@@ -139,17 +136,5 @@ class KeyspaceSimulationTest {
                                 Integer.getInteger("plinth.server.sim.bug.seeds", 400));
         System.out.println(bug + ": " + violation);
         assertThat((String) violation).matches("seed \\d+: " + bug.check + ": .*");
-    }
-
-    @Test
-    @EnabledIfSystemProperty(named = "plinth.keyspace.sim.seed", matches = "\\d+")
-    void replay() throws IOException {
-        long seed = Long.getLong("plinth.keyspace.sim.seed");
-        List<String> trace = new ArrayList<>();
-        try {
-            trace.add(new KeyspaceSimulation(seed, trace::add).run().toString());
-        } finally {
-            Files.write(Path.of("target", "keyspace-simulation-" + seed + ".txt"), trace);
-        }
     }
 }

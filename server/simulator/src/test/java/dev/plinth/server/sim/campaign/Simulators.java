@@ -1,0 +1,28 @@
+package dev.plinth.server.sim.campaign;
+
+import dev.plinth.raft.sim.RaftSeed;
+import dev.plinth.server.sim.ServerSimulationCampaign;
+import dev.plinth.server.sim.keyspaces.KeyspaceSimulation;
+import dev.plinth.server.sim.steward.StewardSeed;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** The simulators that a campaign runs. To add one, add a line to {@link #ALL}. */
+final class Simulators {
+    /** Name, weight, seeds in the gate, and entry point. The gate has a minute for all of them. */
+    static final List<Simulator> ALL =
+            List.of(
+                    new Simulator("raft", 1, 50, Simulators::raft),
+                    new Simulator("server", 10, 30, ServerSimulationCampaign::run),
+                    new Simulator("steward", 3, 3, StewardSeed::inStatefulSet),
+                    new Simulator("steward-machines", 1, 2, StewardSeed::onMachines),
+                    new Simulator("keyspaces", 3, 2, KeyspaceSimulation::run));
+
+    private Simulators() {}
+
+    private static Outcome raft(long seed, @Nullable Consumer<String> trace) {
+        RaftSeed result = RaftSeed.run(seed, trace);
+        return new Outcome(result.simulatedNanos(), result);
+    }
+}
