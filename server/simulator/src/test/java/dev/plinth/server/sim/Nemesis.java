@@ -100,6 +100,11 @@ public final class Nemesis {
         kinds.addAll(Collections.nCopies(Math.max(1, kinds.size()), this::leaveBehind));
     }
 
+    /** Adds delays, lag and limited rates to the faults. Call this before the start. */
+    void addSlowLinks() {
+        kinds.add(this::slowDownLinks);
+    }
+
     /** Number of faults so far. */
     int done() {
         return done;
@@ -240,6 +245,10 @@ public final class Nemesis {
     }
 
     private void setCut(boolean[] isApart, boolean isOneWay, boolean isCut) {
+        if (isOver) {
+            // Somebody else may have cut these links since.
+            return;
+        }
         for (int a = 0; a < members.length; a++) {
             for (int b = 0; b < members.length; b++) {
                 if (isApart[a] && !isApart[b]) {
@@ -312,6 +321,25 @@ public final class Nemesis {
                 "member %d: applies slowly for %.3f s".formatted(victim.index(), nanos / 1e9));
         victim.slowDownApply(entries -> batchNanos + entries * entryNanos, nanos);
         flood.run();
+    }
+
+    private void slowDownLinks() {
+        int victim = victim(/* leaderPercent= */ 10).index();
+        SlowLink link =
+                switch (random.nextInt(3)) {
+                    case 0 -> SlowLink.delayed(random.nextLong(options.electionNanos()));
+                    case 1 -> SlowLink.lagging(random.nextLong(3 * options.electionNanos()));
+                    default -> SlowLink.limited(10_000 + random.nextInt(100_000));
+                };
+        time.tell(() -> "member " + victim + ": is reached over a " + link);
+        network.slowDownTowards(victim, link);
+        time.after(
+                random.nextLong(4 * options.electionNanos()),
+                () -> {
+                    if (!isOver) {
+                        network.slowDownTowards(victim, SlowLink.NONE);
+                    }
+                });
     }
 
     private void hang() {

@@ -12,8 +12,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One run of the simulation. A cluster of complete members serves clients, first with faults, then
- * without. At the end, it checks that every response was correct and that no acknowledged write is
- * lost.
+ * without; in some runs, a minority keeps its faults for a while in between. Each healthy member
+ * must serve every kind of call. At the end, it checks that every response was correct and that no
+ * acknowledged write is lost.
  */
 final class ServerSimulation {
 
@@ -53,7 +54,9 @@ final class ServerSimulation {
     private final History history;
     private final List<SimulatedClient> clients = new ArrayList<>();
     private final List<SimulatedWatcher> watchers = new ArrayList<>();
+    private final Workload workload;
     private final SimulatedClient holder;
+    private final SimulatedClient prober;
     private final Nemesis nemesis;
     private final Operator operator;
     private final SimulatedBackups backups;
@@ -85,7 +88,7 @@ final class ServerSimulation {
         this.network = new SimulatedNetwork(time, options, members);
         later[0] = network;
         this.history = new History(committed);
-        Workload workload = new Workload(options, history, options.isLikeKubernetes());
+        this.workload = new Workload(options, history, options.isLikeKubernetes());
         for (int i = 0; i < options.clients(); i++) {
             clients.add(new SimulatedClient(i, time, options, members, workload, history, false));
         }
@@ -93,6 +96,9 @@ final class ServerSimulation {
                 new SimulatedClient(
                         clients.size(), time, options, members, workload, history, true);
         clients.add(holder);
+        this.prober =
+                new SimulatedClient(
+                        clients.size(), time, options, members, workload, history, false);
         for (int i = 0; i < options.watchers(); i++) {
             watchers.add(new SimulatedWatcher(i, time, options, members, history));
         }
@@ -126,18 +132,31 @@ final class ServerSimulation {
                 nemesis.addStragglers();
                 purgeOften();
             }
+            if (options.hasSlowLinks()) {
+                nemesis.addSlowLinks();
+            }
             nemesis.start();
-            operator.start();
+            if (!options.hasLastingFaults()) {
+                // A majority of today's members would mean nothing after a change.
+                operator.start();
+            }
             time.passUntil(options.faultNanos());
             time.tell(() -> "no more faults");
             nemesis.stop();
             backups.calm();
             operator.stop();
             holder.stop();
+            if (options.hasLastingFaults()) {
+                LastingFaults faults = new LastingFaults(time, options, present(), network);
+                requireService(faults.inject(), faults::repair);
+            }
             int calm = history.answered() + CALM_RESPONSES;
             await("requests are answered", () -> history.answered() >= calm);
             await("added members run and removed ones do not", operator::isSettled);
             await("members are up to date under load", this::isKeepingUp);
+            if (!options.hasLastingFaults()) {
+                requireService(present(), () -> {});
+            }
             clients.forEach(SimulatedClient::stop);
             await("clients have their answers", this::isQuiet);
             await("leases have ended", this::isWithoutLeases);
@@ -156,6 +175,12 @@ final class ServerSimulation {
                 member.end(End.POWER_LOSS);
             }
         }
+    }
+
+    private void requireService(List<SimulatedMember> healthy, Runnable afterwards) {
+        ProgressCheck check = new ProgressCheck(time, options, healthy, prober, workload);
+        check.start(afterwards);
+        await("the probes are served", check::isPassed);
     }
 
     private Totals totals() {

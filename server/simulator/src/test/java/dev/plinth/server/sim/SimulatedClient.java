@@ -100,12 +100,21 @@ public final class SimulatedClient {
                     i * options.pauseNanos(),
                     () -> {
                         if (!isStopped && asked.isUp()) {
-                            Operation put = workload.largePut(number, random, time.now());
-                            history.began(put);
-                            asked.call(asked.life(), () -> execute(put, asked));
+                            send(workload.largePut(number, random, time.now()), asked);
                         }
                     });
         }
+    }
+
+    /** Sends a request beside the client's own sequence. The operation will show its outcome. */
+    void send(Operation operation, StoreSlot member) {
+        StoreSlot asked = operation.kind == Operation.Kind.RENEW ? leaderAsSeenBy(member) : member;
+        history.began(operation);
+        asked.call(asked.life(), () -> execute(operation, asked));
+    }
+
+    int number() {
+        return number;
     }
 
     public boolean isIdle() {

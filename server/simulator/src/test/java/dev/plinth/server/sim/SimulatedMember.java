@@ -36,6 +36,8 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     /** A resumed process has read its clients' backlog within this time. */
     private static final long BACKLOG_NANOS = 2_000_000;
 
+    private static final long HUNG_DISK_POLL_NANOS = 20 * SimulationOptions.MILLI;
+
     /** How a process ends. */
     public enum End {
         /** Power loss: unsynced data may be lost. */
@@ -122,6 +124,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
 
     private long hangNanos;
     private boolean isHanging;
+    private boolean isDiskHung;
     private int blockedLoops;
     private long slowUntil;
     private LongUnaryOperator batchNanos = _ -> 0;
@@ -338,6 +341,12 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         }
     }
 
+    /** Ends a pause before its time. */
+    void resumeNow() {
+        pausedUntil = Math.min(pausedUntil, time.now());
+        resume();
+    }
+
     private void resume() {
         if (time.now() < pausedUntil) {
             return;
@@ -375,6 +384,11 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     /** Makes the next sync of the log take this long, unless another one already hangs. */
     public void hangNextSync(long nanos) {
         hangNanos = nanos;
+    }
+
+    /** Makes every sync of the log hang from now on, or lets them go on. */
+    void setDiskHung(boolean isHung) {
+        isDiskHung = isHung;
     }
 
     /**
@@ -579,6 +593,9 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     private void beforeSync(int ownLife) {
+        while (isDiskHung) {
+            block(ownLife, time.now() + HUNG_DISK_POLL_NANOS);
+        }
         if (hangNanos == 0 || isHanging) {
             return;
         }
@@ -643,8 +660,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         if (supervisor != null) {
             supervisor.ended();
         }
-        pausedUntil = Math.min(pausedUntil, time.now());
-        resume();
+        resumeNow();
         List<Runnable> told = List.copyOf(onEnd);
         onEnd.clear();
         afterTurn.clear();

@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -114,6 +115,12 @@ public final class SimulatedNetwork {
     private final long[][] lastArrival;
     private final long[][] silentUntil;
     private final int[][] slowness;
+    private final SlowLink[][] slowLinks;
+
+    /** When a link has carried the entries that were sent so far, and when they arrive. */
+    private final long[][] entriesSent;
+
+    private final long[][] entriesArrived;
 
     /** When a member has read the backlog that another one sent during a pause. */
     private final long[][] backlogRead;
@@ -137,8 +144,14 @@ public final class SimulatedNetwork {
         this.silentUntil = new long[slots.length][slots.length];
         this.backlogRead = new long[slots.length][slots.length];
         this.slowness = new int[slots.length][slots.length];
+        this.slowLinks = new SlowLink[slots.length][slots.length];
+        this.entriesSent = new long[slots.length][slots.length];
+        this.entriesArrived = new long[slots.length][slots.length];
+        for (SlowLink[] row : slowLinks) {
+            Arrays.fill(row, SlowLink.NONE);
+        }
         for (int[] row : slowness) {
-            java.util.Arrays.setAll(row, _ -> options.slowness(random));
+            Arrays.setAll(row, _ -> options.slowness(random));
         }
     }
 
@@ -179,7 +192,10 @@ public final class SimulatedNetwork {
         triggers.clear();
         isFaulty = false;
         for (boolean[] row : cut) {
-            java.util.Arrays.fill(row, false);
+            Arrays.fill(row, false);
+        }
+        for (SlowLink[] row : slowLinks) {
+            Arrays.fill(row, SlowLink.NONE);
         }
     }
 
@@ -190,6 +206,13 @@ public final class SimulatedNetwork {
     /** Cuts or restores one direction between two slots. */
     void setCut(int from, int to, boolean isCut) {
         cut[from][to] = isCut;
+    }
+
+    /** Slows down all links towards a slot. Messages that are on their way keep their speed. */
+    void slowDownTowards(int to, SlowLink link) {
+        for (SlowLink[] row : slowLinks) {
+            row[to] = link;
+        }
     }
 
     /**
@@ -205,8 +228,10 @@ public final class SimulatedNetwork {
         time.after(
                 nanos,
                 () -> {
-                    cut[refusing][other] = false;
-                    cut[other][refusing] = false;
+                    if (isFaulty) {
+                        cut[refusing][other] = false;
+                        cut[other][refusing] = false;
+                    }
                 });
     }
 
@@ -218,7 +243,7 @@ public final class SimulatedNetwork {
                 slots[other].run(end.life, () -> end.receiver.ended(member));
             }
         }
-        if (cut[refusing][other]) {
+        if (cut[refusing][other] && isFaulty) {
             time.after(REDIAL_NANOS, () -> tellRefused(refusing, other));
         }
     }
@@ -305,11 +330,12 @@ public final class SimulatedNetwork {
             return;
         }
         byte[] encoded = message.toBytes(WireForm.V3_7);
-        send(from, to, encoded);
+        boolean hasEntries = message.type() == MessageType.APP;
+        send(from, to, encoded, hasEntries);
         if (isFaulty
                 && message.type() != MessageType.PROP
                 && random.nextDouble() < options.doubling()) {
-            send(from, to, encoded);
+            send(from, to, encoded, hasEntries);
         }
     }
 
@@ -366,12 +392,26 @@ public final class SimulatedNetwork {
                         }));
     }
 
-    private void send(int from, int to, byte[] encoded) {
-        long arrival = time.now() + delay() * slowness[from][to];
-        if (!isFaulty || random.nextDouble() >= options.reordering()) {
-            arrival = Math.max(arrival, lastArrival[from][to] + 1);
-            lastArrival[from][to] = arrival;
+    /** When a message that is sent now will arrive. */
+    private long arrival(int from, int to, int bytes, boolean hasEntries) {
+        SlowLink link = slowLinks[from][to];
+        long nanos = delay() * slowness[from][to] + link.delayNanos();
+        if (hasEntries && (link.holdsUpEntries() || entriesArrived[from][to] > time.now())) {
+            long sent = Math.max(time.now(), entriesSent[from][to]) + link.transferNanos(bytes);
+            entriesSent[from][to] = sent;
+            entriesArrived[from][to] =
+                    Math.max(sent + nanos + link.lagNanos(), entriesArrived[from][to] + 1);
+            return entriesArrived[from][to];
         }
+        if (isFaulty && random.nextDouble() < options.reordering()) {
+            return time.now() + nanos;
+        }
+        lastArrival[from][to] = Math.max(time.now() + nanos, lastArrival[from][to] + 1);
+        return lastArrival[from][to];
+    }
+
+    private void send(int from, int to, byte[] encoded, boolean hasEntries) {
+        long arrival = arrival(from, to, encoded.length, hasEntries);
         long leaves = time.now() + random.nextLong(OUT_QUEUE_NANOS);
         Connected sender = connected[from];
         time.after(

@@ -140,6 +140,51 @@ public record SimulationOptions(
                 random.nextBoolean() ? 0.5 : 0.05);
     }
 
+    /** The options of a {@link TwinSimulation}, whose schedule has all its faults. */
+    static SimulationOptions forTwin(long seed, boolean isOneRoundTrip) {
+        RandomGenerator random = generator(seed, 0);
+        return new SimulationOptions(
+                seed,
+                /* members= */ random.nextInt(4) == 0 ? 5 : 3,
+                /* faultNanos= */ 0,
+                /* clients= */ 1,
+                /* watchers= */ 0,
+                /* pauseNanos= */ MILLI,
+                /* giveUpNanos= */ 10 * SECOND,
+                /* keys= */ 1,
+                /* electionMillis= */ 100 * (6 + random.nextInt(5)),
+                /* snapshotCount= */ 10_000,
+                /* catchUpEntries= */ 5_000,
+                /* catchUpBytes= */ 16 << 20,
+                /* compactionBatch= */ 1000,
+                new Limits(
+                        256L * BLOCK,
+                        16 * BLOCK,
+                        10_000,
+                        3 * SECOND,
+                        64L << 20,
+                        1 << 30,
+                        Limits.USUAL.exactSnapshotCountMax(),
+                        /* isElastic= */ false),
+                WRITE_PATHS[0],
+                /* delayNanos= */ (50 + random.nextInt(5_000)) * MICRO,
+                /* loss= */ 0,
+                /* doubling= */ 0,
+                /* reordering= */ 0,
+                /* syncNanos= */ (20 + random.nextInt(3_000)) * MICRO,
+                /* drift= */ 0.0005,
+                /* faultPauseNanos= */ 0,
+                /* operatorPauseNanos= */ 0,
+                new Faults(false, false, false, false, false, false, false),
+                /* renewsLikeEtcd= */ false,
+                /* longKeyBytes= */ 0,
+                /* removesLeaders= */ false,
+                /* catchesUpFromDisk= */ false,
+                /* oneRoundTrip= */ isOneRoundTrip ? 1 : 0,
+                /* slow= */ 0,
+                /* hasty= */ 0);
+    }
+
     /** The first seeds have no elastic logs, because the planted bugs are looked for in them. */
     private static Limits limits(RandomGenerator random, long seed) {
         return new Limits(
@@ -180,6 +225,16 @@ public record SimulationOptions(
      */
     boolean lacksOldEntries() {
         return catchesUpFromDisk && seed % 2 == 0;
+    }
+
+    /** Whether a minority keeps its faults, while the others have to serve their clients. */
+    boolean hasLastingFaults() {
+        return members > 1 && !removesLeaders && generator(seed, 11).nextInt(3) == 0;
+    }
+
+    /** Whether slow links are among the faults. */
+    boolean hasSlowLinks() {
+        return members > 1 && generator(seed, 12).nextInt(3) == 0;
     }
 
     public long electionNanos() {

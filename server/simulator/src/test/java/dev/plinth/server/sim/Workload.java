@@ -142,13 +142,28 @@ public final class Workload {
     }
 
     Operation largePut(int client, RandomGenerator random, long now) {
-        String text = "v" + ++values + ".".repeat(VALUE_BYTES_MAX);
+        return largePut(client, key(random), VALUE_BYTES_MAX, now);
+    }
+
+    Operation largePut(int client, ByteString key, int bytes, long now) {
+        String text = "v" + ++values + ".".repeat(bytes);
         Message put =
-                PutRequest.newBuilder()
-                        .setKey(key(random))
-                        .setValue(ByteString.copyFromUtf8(text))
-                        .build();
+                PutRequest.newBuilder().setKey(key).setValue(ByteString.copyFromUtf8(text)).build();
         return new Operation(client, Kind.PUT, put, now);
+    }
+
+    Operation registerPut(int client, long now) {
+        return new Operation(client, Kind.PUT, put(register(0)), now);
+    }
+
+    static Operation registerGet(int client, long now) {
+        Message get = RangeRequest.newBuilder().setKey(register(0)).build();
+        return new Operation(client, Kind.RANGE, get, now);
+    }
+
+    Operation grant(int client, long ttlSeconds, long now) {
+        Message grant = LeaseGrantRequest.newBuilder().setID(++leaseIds).setTTL(ttlSeconds).build();
+        return new Operation(client, Kind.GRANT, grant, now);
     }
 
     /** Retries a failed request. A put gets a new value, to tell the two apart. */
@@ -168,8 +183,7 @@ public final class Workload {
         if (last != null && last.response != null && random.nextInt(RENEWALS_PER_LEASE) != 0) {
             return renewal(client, last, now);
         }
-        Message grant = LeaseGrantRequest.newBuilder().setID(++leaseIds).setTTL(1).build();
-        return new Operation(client, Kind.GRANT, grant, now);
+        return grant(client, 1, now);
     }
 
     /** Renews the lease that another request was about. */

@@ -1,0 +1,116 @@
+package dev.plinth.server.sim;
+
+import dev.plinth.server.sim.TwinRun.Call;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs the same faults and calls twice, with and without {@code --one-round-trip}. Whenever the
+ * ordinary path serves a call, the shortcuts must serve it about as soon.
+ */
+public final class TwinSimulation {
+    /** How much later a response may come, in heartbeat intervals. */
+    private static final int SLACK_HEARTBEATS = 5;
+
+    /**
+     * Whether a call gets through just before a fault is a matter of chance. So a call is compared
+     * with the slowest of its kind within this many heartbeat intervals.
+     */
+    private static final int NEIGHBOUR_HEARTBEATS = 3;
+
+    private TwinSimulation() {}
+
+    /**
+     * Returns the simulated nanoseconds, or throws the first {@link Violation}.
+     *
+     * @param trace receives the readable trace; null for none
+     */
+    public static long run(long seed, @Nullable Consumer<String> trace) {
+        SimulationOptions options = SimulationOptions.forTwin(seed, /* isOneRoundTrip= */ true);
+        TwinSchedule schedule = TwinSchedule.draw(options);
+        TwinRun ordinary =
+                new TwinRun(
+                        SimulationOptions.forTwin(seed, /* isOneRoundTrip= */ false),
+                        schedule,
+                        labelled("ordinary", trace));
+        TwinRun shortcuts = new TwinRun(options, schedule, labelled("shortcuts", trace));
+        compare(ordinary.run(), shortcuts.run(), schedule, options.electionNanos() / 10);
+        return ordinary.simulatedNanos() + shortcuts.simulatedNanos();
+    }
+
+    /** The first violation among {@code count} seeds, with its seed, or an empty string. */
+    public static String firstViolation(long first, int count) {
+        for (long seed = first; seed < first + count; seed++) {
+            try {
+                var _ = run(seed, null);
+            } catch (Violation e) {
+                return "seed " + seed + ": " + e.getMessage();
+            }
+        }
+        return "";
+    }
+
+    private static @Nullable Consumer<String> labelled(
+            String label, @Nullable Consumer<String> trace) {
+        return trace == null ? null : line -> trace.accept("%-9s %s".formatted(label, line));
+    }
+
+    private static void compare(
+            List<Call> ordinary, List<Call> shortcuts, TwinSchedule schedule, long heartbeat) {
+        int compared = 0;
+        for (Call call : shortcuts) {
+            long usual = slowestNear(call, ordinary, NEIGHBOUR_HEARTBEATS * heartbeat);
+            if (usual == Operation.NEVER) {
+                continue;
+            }
+            long allowed = usual + usual / 4 + SLACK_HEARTBEATS * heartbeat;
+            long end = call.at() + allowed;
+            if (end > schedule.nanos() || schedule.silences(call.member(), call.at(), end)) {
+                continue;
+            }
+            compared++;
+            if (call.nanos() > allowed) {
+                throw late(call, usual, schedule);
+            }
+        }
+        if (compared == 0) {
+            throw new Violation("twin", "the ordinary path served no call");
+        }
+    }
+
+    private static long slowestNear(Call call, List<Call> others, long nanos) {
+        long slowest = 0;
+        for (Call other : others) {
+            if (other.member() == call.member()
+                    && other.kind() == call.kind()
+                    && Math.abs(other.at() - call.at()) <= nanos) {
+                slowest = Math.max(slowest, other.nanos());
+            }
+        }
+        return slowest;
+    }
+
+    private static Violation late(Call call, long usualNanos, TwinSchedule schedule) {
+        String outcome =
+                call.nanos() == Operation.NEVER
+                        ? "is not served"
+                        : "takes %.3f s".formatted(call.nanos() / 1e9);
+        List<String> faults =
+                schedule.steps().stream()
+                        .map(step ->
+                                "%s of %d at %.3f"
+                                        .formatted(step.fault(), step.follower(), step.at() / 1e9))
+                        .toList();
+        return new Violation(
+                "twin",
+                "the %s at member %d at %.3f %s, and takes %.3f s on the ordinary path: %s"
+                        .formatted(
+                                call.kind(),
+                                call.member(),
+                                call.at() / 1e9,
+                                outcome,
+                                usualNanos / 1e9,
+                                faults));
+    }
+}
