@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * two of them are not a majority, it asks the other voters at the same time. A majority that is
  * still in the term proves that no later leader existed when the read began. The read is complete
  * once this member knows that all is committed that a follower may have committed by then.
+ *
+ * <p>That can take long if voters do not respond, or if this member is behind. The leader hears
+ * from all voters and commits without this one, so a read that takes long is passed to it as well.
  */
 final class FollowerReads {
     /** A read that has seen this many ticks has waited for at least one whole tick. */
@@ -61,10 +64,10 @@ final class FollowerReads {
     private final List<Read> waiting = new ArrayList<>();
 
     /**
-     * Whether other voters failed to respond lately. The leader may still reach them, so it then
-     * confirms each read too, and no read takes longer than without the shortcuts.
+     * Whether a read has taken long, and this member has completed none since. The leader then
+     * confirms each read too, so that none takes longer than without the shortcuts.
      */
-    private boolean isUnheard;
+    private boolean needsLeader;
 
     FollowerReads(Raft raft, FollowerShortcuts shortcuts) {
         this.raft = raft;
@@ -73,12 +76,12 @@ final class FollowerReads {
 
     void reset() {
         waiting.clear();
-        isUnheard = false;
+        needsLeader = false;
     }
 
     /** Begins to confirm a request of this member. Returns false if the leader has to do that. */
     boolean begin(Message request) {
-        if (request.from() != Raft.NONE || shortcuts.status() != ShortcutStatus.IN_USE) {
+        if (request.from() != Raft.NONE || !shortcuts.mayConfirmReads()) {
             return false;
         }
         Read read = new Read(request, raft.tracker.config().voters());
@@ -89,8 +92,8 @@ final class FollowerReads {
         waiting.add(read);
         if (!shortcuts.isMajorityWithLeader()) {
             shortcuts.sendToOtherVoters(Notice.QUESTION, 0, read.context());
-            read.isLeaderConfirming = isUnheard;
         }
+        read.isLeaderConfirming = needsLeader;
         raft.send(
                 (read.isLeaderConfirming ? Notice.READ_BOTH_WAYS : Notice.READ)
                         .to(raft.lead)
@@ -107,7 +110,6 @@ final class FollowerReads {
                 if (notice == Notice.LEADER_STORED) {
                     read.fromLeader = m;
                 }
-                isUnheard &= !read.hasMajority();
             }
         }
     }
@@ -136,17 +138,19 @@ final class FollowerReads {
             return false;
         }
         raft.addReadState(U64.max(leader.commit(), U64.min(declared, committed)), read.context());
+        needsLeader = false;
         return true;
     }
 
-    /** Passes reads without a majority to the leader, and drops those that nobody waits for. */
+    /**
+     * Passes slow reads to the leader. Its response counts even when the read is forgotten here.
+     */
     void tick() {
         for (Read read : waiting) {
             if (++read.ticks >= PATIENCE_TICKS
                     && !read.isLeaderConfirming
-                    && !read.hasMajority()
                     && raft.lead != Raft.NONE) {
-                isUnheard = true;
+                needsLeader = true;
                 read.isLeaderConfirming = true;
                 raft.send(read.request.toBuilder().to(raft.lead));
             }

@@ -22,6 +22,9 @@ final class FollowerShortcuts {
     /** The bits of the leader's last {@link Notice#OFFER}. */
     private long takingPart;
 
+    /** Whether that offer said that a voter does not keep up. */
+    private boolean isVoterBehind;
+
     /** The leader's highest declaration. */
     private long declared;
 
@@ -45,6 +48,7 @@ final class FollowerShortcuts {
     void reset() {
         isOffered = false;
         takingPart = 0;
+        isVoterBehind = false;
         announced = 0;
         reads.reset();
         forgetDeclaration();
@@ -63,9 +67,14 @@ final class FollowerShortcuts {
         if (takingPart == 0) {
             return ShortcutStatus.CHANGING;
         }
-        return Long.bitCount(takingPart) > voters().size() / 2
+        return mayConfirmReads() && !isVoterBehind
                 ? ShortcutStatus.IN_USE
                 : ShortcutStatus.TOO_FEW_VOTERS;
+    }
+
+    /** Whether there is a leader, and a majority of the voters takes part. */
+    boolean mayConfirmReads() {
+        return raft.lead != Raft.NONE && Long.bitCount(takingPart) > voters().size() / 2;
     }
 
     private IdSet voters() {
@@ -79,6 +88,7 @@ final class FollowerShortcuts {
         }
         isOffered = true;
         takingPart = heartbeat.index();
+        isVoterBehind = heartbeat.logTerm() != 0;
         return Notice.ACCEPTANCE.to(heartbeat.from()).index(storedInTerm());
     }
 

@@ -14,7 +14,8 @@ import java.util.Deque;
  * declared entry as soon as it knows that a majority has stored it, which can be before the leader
  * knows. So the commit index is no longer a safe read index, and a read waits until the leader has
  * committed all that a follower may have. Without reports from the followers, that is everything
- * that was declared when the read arrived.
+ * that was declared when the read arrived. To keep that wait short, the leader declares only what
+ * every voter will soon have ({@link VoterLag}). All other entries take the ordinary path.
  *
  * <p>Nothing is declared from the proposal of a configuration change until it is applied. So
  * followers never commit such a change by themselves, and one configuration holds for all declared
@@ -25,6 +26,7 @@ final class LeaderShortcuts {
     private static final int HELD_MAX = 1024;
 
     private final Raft raft;
+    private final VoterLag lag;
 
     /** Reads whose term is confirmed, and that wait for a commit. */
     private final Deque<ReadOnly.Pending> held = new ArrayDeque<>();
@@ -36,12 +38,19 @@ final class LeaderShortcuts {
 
     LeaderShortcuts(Raft raft) {
         this.raft = raft;
+        this.lag = new VoterLag(raft);
     }
 
     void reset() {
         held.clear();
         declared = 0;
         settledSince = 0;
+        lag.reset();
+    }
+
+    /** Call this once in each heartbeat interval. */
+    void nextInterval() {
+        lag.nextInterval();
     }
 
     long declared() {
@@ -52,7 +61,7 @@ final class LeaderShortcuts {
         if (!isSettled()) {
             return ShortcutStatus.CHANGING;
         }
-        return Long.bitCount(takingPart()) > voters().incoming().size() / 2
+        return Long.bitCount(takingPart()) > voters().incoming().size() / 2 && lag.allKeepUp()
                 ? ShortcutStatus.IN_USE
                 : ShortcutStatus.TOO_FEW_VOTERS;
     }
@@ -69,7 +78,7 @@ final class LeaderShortcuts {
                 && raft.leader().hasCommittedInTerm();
     }
 
-    /** One bit for each voter that uses the shortcuts and keeps up. */
+    /** One bit for each voter that uses the shortcuts and receives entries in order. */
     private long takingPart() {
         IdSet ids = voters().incoming();
         long bits = 0;
@@ -83,16 +92,22 @@ final class LeaderShortcuts {
     }
 
     Message.Builder heartbeatTo(long member) {
-        return raft.config.oneRoundTrip()
-                ? Notice.OFFER.to(member).index(isSettled() ? takingPart() : 0)
-                : Message.of(MessageType.HEARTBEAT).to(member);
+        if (!raft.config.oneRoundTrip()) {
+            return Message.of(MessageType.HEARTBEAT).to(member);
+        }
+        return Notice.OFFER
+                .to(member)
+                .index(isSettled() ? takingPart() : 0)
+                .logTerm(lag.allKeepUp() ? 0 : 1);
     }
 
     // ---------------------------------------------------------------- commits
 
     /** Declares what this leader has just stored. */
     void stored(long index) {
-        if (!raft.config.oneRoundTrip() || status() != ShortcutStatus.IN_USE) {
+        if (!raft.config.oneRoundTrip()
+                || status() != ShortcutStatus.IN_USE
+                || !lag.allWillSoonHave(index)) {
             return;
         }
         declared = index;

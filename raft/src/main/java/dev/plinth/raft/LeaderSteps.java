@@ -26,7 +26,10 @@ final class LeaderSteps {
 
     void step(Message m) throws RaftException {
         switch (m.type()) {
-            case BEAT -> broadcastHeartbeat();
+            case BEAT -> {
+                raft.leaderShortcuts.nextInterval();
+                broadcastHeartbeat();
+            }
             case CHECK_QUORUM -> checkQuorum();
             case PROP -> propose(m.entries());
             case READ_INDEX -> readIndex(m);
@@ -43,7 +46,7 @@ final class LeaderSteps {
         }
         switch (m.type()) {
             case APP_RESP -> {
-                progress.setRecentActive(true);
+                progress.responded();
                 if (m.reject()) {
                     appendRejected(m, progress);
                 } else {
@@ -454,7 +457,7 @@ final class LeaderSteps {
     }
 
     private void stepHeartbeatResponse(Message m, Progress progress) {
-        progress.setRecentActive(true);
+        progress.responded();
         progress.setFlowPaused(false);
         if (U64.lt(progress.match(), raft.log.lastIndex())
                 || progress.state() == ReplicationState.PROBE) {
@@ -487,8 +490,7 @@ final class LeaderSteps {
                 m.from(),
                 progress);
         // The next append waits for a sign of life: the member's own response to the snapshot or to
-        // a
-        // heartbeat.
+        // a heartbeat.
         progress.setFlowPaused(true);
     }
 

@@ -14,7 +14,8 @@ enum Notice {
 
     /**
      * On a heartbeat: this leader allows the shortcuts. The index has one bit for each voter that
-     * takes part, in the order of their ids. It is 0 while the configuration changes.
+     * takes part, in the order of their ids. It is 0 while the configuration changes. The log term
+     * is 1 while the leader declares nothing because a voter does not keep up.
      */
     OFFER(1),
 
@@ -43,7 +44,7 @@ enum Notice {
      */
     READ(6),
 
-    /** Like {@link #READ}, but the sender may not reach enough voters, so the leader asks too. */
+    /** Like {@link #READ}, but the sender may not complete it soon, so the leader asks too. */
     READ_BOTH_WAYS(7);
 
     private static final Notice[] VALUES = values();

@@ -47,6 +47,15 @@ final class Progress {
     /** The leader's reads up to this number began before that report. */
     private long reportedPosition;
 
+    /** Heartbeat intervals that have begun since the member's last response. */
+    private long silentIntervals;
+
+    /** Payload that the member has acknowledged in this heartbeat interval. */
+    private long bytesStored;
+
+    /** The same for the interval before. */
+    private long bytesStoredBefore;
+
     private boolean learner;
     private final Inflights inflights;
 
@@ -69,6 +78,9 @@ final class Progress {
         copy.sentDeclared = sentDeclared;
         copy.reported = reported;
         copy.reportedPosition = reportedPosition;
+        copy.silentIntervals = silentIntervals;
+        copy.bytesStored = bytesStored;
+        copy.bytesStoredBefore = bytesStoredBefore;
         return copy;
     }
 
@@ -82,6 +94,9 @@ final class Progress {
         sentDeclared = 0;
         reported = 0;
         reportedPosition = 0;
+        silentIntervals = 0;
+        bytesStored = 0;
+        bytesStoredBefore = 0;
         resetState(ReplicationState.PROBE);
     }
 
@@ -118,6 +133,32 @@ final class Progress {
 
     void setRecentActive(boolean active) {
         recentActive = active;
+    }
+
+    /** Notes that the member has responded to an append or a heartbeat. */
+    void responded() {
+        recentActive = true;
+        silentIntervals = 0;
+    }
+
+    /** Begins the next heartbeat interval. */
+    void nextInterval() {
+        silentIntervals++;
+        bytesStoredBefore = bytesStored;
+        bytesStored = 0;
+    }
+
+    long silentIntervals() {
+        return silentIntervals;
+    }
+
+    long bytesInFlight() {
+        return inflights.size();
+    }
+
+    /** Payload that the member has acknowledged in this heartbeat interval and the one before. */
+    long bytesStoredLately() {
+        return bytesStored + bytesStoredBefore;
     }
 
     void setLearner(boolean value) {
@@ -262,7 +303,9 @@ final class Progress {
     }
 
     void freeWindowUpTo(long index) {
+        long before = inflights.size();
         inflights.freeUpTo(index);
+        bytesStored += before - inflights.size();
     }
 
     /** Whether the leader must wait for a response before it sends more. */

@@ -14,6 +14,9 @@ public enum ShortcutStatus {
     /** The configuration is changing, or a new leader has not applied its first entry yet. */
     CHANGING,
 
-    /** The voters that take part and keep up with the leader are not a majority. */
+    /**
+     * A voter does not keep up with the leader, or the voters that take part are not a majority.
+     * Commits take the ordinary path. Reads take the shortcut as long as a majority takes part.
+     */
     TOO_FEW_VOTERS
 }

@@ -158,7 +158,7 @@ final class ClusterRules {
             case "too_few_voters" ->
                     twoRoundTrips(
                             "too few voters take the shortcut",
-                            "More than half of the voters must run with --one-round-trip and keep up with the leader.");
+                            "Every voter must be up and keep up with the leader, and more than half of them must run with --one-round-trip.");
             default -> {}
         }
     }

@@ -19,6 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @SuppressWarnings("NullAway.Init") // each test starts its own cluster
 final class OneRoundTripTest {
     private static final int NEVER = 20;
+    private static final int LARGE_BYTES = 1_000;
 
     @TempDir Path dir;
 
@@ -53,6 +54,17 @@ final class OneRoundTripTest {
         for (int i = 0; i < size; i++) {
             cluster.at(i).settle();
         }
+    }
+
+    private void passTicks(int ticks) {
+        for (int tick = 0; tick < ticks; tick++) {
+            cluster.at(leader).advance(OneMember.TICK_NANOS);
+            tripsUntil(() -> false);
+        }
+    }
+
+    private ShortcutStatus shortcutsAt(int member) {
+        return cluster.at(member).consensus.raftLoop().shortcuts();
     }
 
     private int tripsOfRead(int member) {
@@ -160,6 +172,37 @@ final class OneRoundTripTest {
     }
 
     @Test
+    void readsWaitForNoWriteOnceAVoterIsSilent() {
+        start(3);
+        arrives = sent -> sent.to() != follower && sent.from() != follower;
+        passTicks(4);
+        assertThat(shortcutsAt(leader)).isEqualTo(ShortcutStatus.TOO_FEW_VOTERS);
+        int other = (leader + 2) % 3;
+        assertThat(shortcutsAt(other)).isEqualTo(ShortcutStatus.TOO_FEW_VOTERS);
+
+        arrives = arrives.and(sent -> sent.bytes() < LARGE_BYTES);
+        cluster.at(leader).proposeBytes(LARGE_BYTES);
+        work();
+        assertThat(tripsOfRead(leader)).isEqualTo(2);
+        assertThat(tripsOfRead(other)).isEqualTo(2);
+
+        arrives = _ -> true;
+        passTicks(3);
+        assertThat(shortcutsAt(other)).isEqualTo(ShortcutStatus.IN_USE);
+        OneMember.Outcome put = cluster.at(follower).propose();
+        assertThat(tripsUntil(() -> put.result != null)).isEqualTo(2);
+    }
+
+    @Test
+    void largePutsTakeOneRoundTripOnlyOnceTheLinksHaveCarriedAsMuch() {
+        start(3);
+        OneMember.Outcome first = cluster.at(follower).proposeBytes(300_000);
+        assertThat(tripsUntil(() -> first.result != null)).isEqualTo(4);
+        OneMember.Outcome second = cluster.at(follower).proposeBytes(300_000);
+        assertThat(tripsUntil(() -> second.result != null)).isEqualTo(2);
+    }
+
+    @Test
     void followersThatDoNotHearEachOtherTakeTheOrdinaryWay() {
         start(5);
         arrives = sent -> sent.from() == leader || sent.to() == leader;
@@ -183,7 +226,6 @@ final class OneRoundTripTest {
         long id = cluster.at(leader).propose().requestId();
         assertThat(tripsUntil(() -> cluster.at(follower).appliedIds.contains(id))).isEqualTo(3);
         cluster.pass(3 * OneMember.TICK_NANOS);
-        assertThat(cluster.at(follower).consensus.raftLoop().shortcuts())
-                .isEqualTo(ShortcutStatus.IN_USE);
+        assertThat(shortcutsAt(follower)).isEqualTo(ShortcutStatus.IN_USE);
     }
 }

@@ -1,0 +1,82 @@
+package dev.plinth.raft;
+
+import dev.plinth.raft.encoding.U64;
+import java.util.Arrays;
+
+/**
+ * Tells a leader whether every voter keeps up with its log. It counts heartbeats, not time.
+ *
+ * <p>A follower that commits an entry early may die before the leader hears of it. Reads must then
+ * wait until the remaining voters have stored that entry, and any majority can be the one that
+ * remains. So {@link LeaderShortcuts} only declares entries that all voters will soon have.
+ */
+final class VoterLag {
+    /** A voter may be silent, or lack an entry, for this many whole heartbeat intervals. */
+    private static final int INTERVALS_MAX = 2;
+
+    /**
+     * The entries that a voter still lacks may be this much larger than those that it has just
+     * stored. A burst would otherwise be declared before anyone notices that a link is too slow.
+     */
+    private static final long EXTRA_BYTES_MAX = 256 << 10;
+
+    private final Raft raft;
+
+    /** The leader's last index at each of the recent heartbeats, the oldest first. */
+    private final long[] lastIndexes = new long[INTERVALS_MAX + 1];
+
+    VoterLag(Raft raft) {
+        this.raft = raft;
+    }
+
+    void reset() {
+        Arrays.fill(lastIndexes, 0);
+    }
+
+    /** Call this once in each heartbeat interval. */
+    void nextInterval() {
+        System.arraycopy(lastIndexes, 1, lastIndexes, 0, INTERVALS_MAX);
+        lastIndexes[INTERVALS_MAX] = raft.log.lastIndex();
+        ProgressMap members = raft.tracker.progress();
+        for (int i = 0; i < members.size(); i++) {
+            members.at(i).nextInterval();
+        }
+    }
+
+    /** Whether all other voters respond, and have the entries that are no longer new. */
+    boolean allKeepUp() {
+        ProgressMap members = raft.tracker.progress();
+        for (int i = 0; i < members.size(); i++) {
+            if (isOtherVoter(members, i) && !keepsUp(members.at(i))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Whether the entries up to an index are on their way to all other voters, and are few. */
+    boolean allWillSoonHave(long index) {
+        ProgressMap members = raft.tracker.progress();
+        for (int i = 0; i < members.size(); i++) {
+            if (isOtherVoter(members, i) && !willSoonHave(members.at(i), index)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private boolean isOtherVoter(ProgressMap members, int place) {
+        return members.id(place) != raft.id && !members.at(place).isLearner();
+    }
+
+    private boolean keepsUp(Progress voter) {
+        return voter.state() == ReplicationState.REPLICATE
+                && voter.silentIntervals() <= INTERVALS_MAX
+                && U64.ge(voter.match(), lastIndexes[0]);
+    }
+
+    private static boolean willSoonHave(Progress voter, long index) {
+        return U64.gt(voter.next(), index)
+                && voter.bytesInFlight() <= voter.bytesStoredLately() + EXTRA_BYTES_MAX;
+    }
+}
