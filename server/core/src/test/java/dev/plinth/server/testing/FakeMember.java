@@ -9,7 +9,6 @@ import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,9 +35,6 @@ public final class FakeMember implements LocalMember {
 
     /** Applies the entries that this member lacks, before a read barrier passes. */
     public volatile Runnable catchUp = () -> {};
-
-    /** Gets the index of each wait for an entry, before the wait passes. */
-    public volatile LongConsumer onAwait = _ -> {};
 
     /** How many entries a follower may have committed before this member. */
     public volatile long followersAhead;
@@ -154,7 +150,6 @@ public final class FakeMember implements LocalMember {
 
     @Override
     public void awaitApplied(long index, long timeoutNanos, Barrier barrier) {
-        onAwait.accept(index);
         if (isBehind) {
             late.add(barrier);
         } else {

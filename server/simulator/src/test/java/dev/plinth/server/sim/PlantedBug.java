@@ -92,11 +92,42 @@ public enum PlantedBug {
                     "storedInTerm",
                     calling("storedIndex", "lastIndex"))),
 
+    /** A leader lets followers commit early although a voter is dead or behind. */
+    EARLY_COMMITS_WITH_VOTER_BEHIND(in("dev.plinth.raft.VoterLag", "allKeepUp", returningTrue())),
+
+    /** A leader lets followers commit a whole burst early, however slow the links are. */
+    EARLY_COMMITS_OF_WHOLE_BURST(
+            in("dev.plinth.raft.VoterLag", "allWillSoonHave", returningTrue())),
+
+    /** A follower that cannot complete a read by itself does not ask the leader. */
+    SLOW_READ_NOT_PASSED_TO_LEADER(
+            in(
+                    "dev.plinth.raft.FollowerReads",
+                    "tick",
+                    afterRead("isLeaderConfirming", code -> code.pop().iconst_1()))),
+
+    /** A call about a lease waits for entries that no follower has yet. */
+    LEASE_WAITS_FOR_ALL_DECLARED(
+            in(
+                    "dev.plinth.server.clients.api.EarlyCommits",
+                    "awaitAcknowledged",
+                    withResultOf("committedIndex", Long.MAX_VALUE))),
+
+    /** Followers never serve a linearizable read. */
+    FOLLOWER_DROPS_READS(in("dev.plinth.raft.FollowerReads", "begin", returningTrue())),
+
+    /** A leader whose disk hangs stays the leader. */
+    HUNG_LEADER_STAYS(
+            in(
+                    "dev.plinth.server.replication.leadership.StalledDiskHandover",
+                    "tick",
+                    atStart(CodeBuilder::return_))),
+
     /** A leader does not wait for a lease that a follower has just granted. */
     LEASE_OF_FOLLOWER_UNKNOWN(
             in(
-                    "dev.plinth.server.clients.api.LeaseRenewal$1",
-                    "passed",
+                    "dev.plinth.server.clients.api.EarlyCommits",
+                    "awaitAcknowledged",
                     calling("visibleIndex", "committedIndex"))),
 
     /** A leader renews a lease that a follower has just revoked. */
@@ -256,6 +287,18 @@ public enum PlantedBug {
 
     List<Change> changes() {
         return changes;
+    }
+
+    /** Whether the bug only delays calls, so that it takes a {@link TwinSimulation} to find it. */
+    boolean needsTwin() {
+        return switch (this) {
+            case EARLY_COMMITS_WITH_VOTER_BEHIND,
+                    EARLY_COMMITS_OF_WHOLE_BURST,
+                    SLOW_READ_NOT_PASSED_TO_LEADER,
+                    LEASE_WAITS_FOR_ALL_DECLARED ->
+                    true;
+            default -> false;
+        };
     }
 
     private static Change in(Class<?> type, String method, CodeTransform code) {

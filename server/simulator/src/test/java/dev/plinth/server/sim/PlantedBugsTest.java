@@ -54,7 +54,9 @@ class PlantedBugsTest {
     @MethodSource("chosen")
     @EnabledIfSystemProperty(named = "plinth.server.sim.bugs", matches = ".*")
     void isCaught(PlantedBug bug) throws ReflectiveOperationException {
-        String violation = firstViolation(new MutantLoader(bug), SEEDS);
+        Class<?> simulator =
+                bug.needsTwin() ? TwinSimulation.class : ServerSimulationCampaign.class;
+        String violation = firstViolation(new MutantLoader(bug), simulator, SEEDS);
         System.out.println(bug + ": " + violation);
         assertThat(violation).startsWith("seed ");
     }
@@ -62,12 +64,14 @@ class PlantedBugsTest {
     @Test
     @EnabledIfSystemProperty(named = "plinth.server.sim.bugs", matches = ".*")
     void copyWithoutBugIsClean() throws ReflectiveOperationException {
-        assertThat(firstViolation(new MutantLoader(List.of()), 1)).isEmpty();
+        MutantLoader loader = new MutantLoader(List.of());
+        assertThat(firstViolation(loader, ServerSimulationCampaign.class, 1)).isEmpty();
+        assertThat(firstViolation(loader, TwinSimulation.class, 1)).isEmpty();
     }
 
-    private static String firstViolation(ClassLoader loader, int seeds)
+    private static String firstViolation(ClassLoader loader, Class<?> simulator, int seeds)
             throws ReflectiveOperationException {
-        Class<?> campaign = loader.loadClass(ServerSimulationCampaign.class.getName());
+        Class<?> campaign = loader.loadClass(simulator.getName());
         assertThat(campaign.getClassLoader()).isSameAs(loader);
         Method search = campaign.getMethod("firstViolation", long.class, int.class);
         return (String) search.invoke(null, 1L, seeds);

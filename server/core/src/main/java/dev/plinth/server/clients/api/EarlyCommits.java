@@ -13,7 +13,8 @@ final class EarlyCommits {
 
     /**
      * Whether a follower may have acknowledged a grant or a revocation that is not applied here.
-     * The caller must then wait for all visible entries, because a grant can follow a revocation.
+     * The caller must then call {@link #awaitAcknowledged}, because a grant can follow a
+     * revocation.
      */
     static boolean isInDoubt(long lease, LocalMember member, Lessor lessor) {
         // In this order, because a revocation is forgotten once it is applied.
@@ -21,14 +22,30 @@ final class EarlyCommits {
     }
 
     /**
-     * The entry to wait for before reporting a lease's time to live. Any entry can attach a key,
-     * and a new leader does not know which entries of earlier terms are revocations.
+     * Waits for what a lease's time to live depends on. Any entry can attach a key, and a new
+     * leader does not know which entries of earlier terms are revocations.
      */
-    static long indexForTimeToLive(
-            long lease, boolean withKeys, LocalMember member, Lessor lessor) {
-        return withKeys || !lessor.isPrimary() || isInDoubt(lease, member, lessor)
-                ? member.visibleIndex()
-                : member.committedIndex();
+    static void awaitTimeToLive(
+            long lease, boolean withKeys, LocalMember member, Lessor lessor, Barrier barrier) {
+        if (withKeys || !lessor.isPrimary() || isInDoubt(lease, member, lessor)) {
+            awaitAcknowledged(member, barrier);
+        } else {
+            member.awaitApplied(member.committedIndex(), LeaseRenewal.APPLIED_WAIT_NANOS, barrier);
+        }
+    }
+
+    /**
+     * Waits until everything is applied that any member may have acknowledged. If followers may be
+     * ahead, a read asks them how far. That takes a round trip, whereas the entries that they are
+     * allowed to commit may take long to reach them.
+     */
+    static void awaitAcknowledged(LocalMember member, Barrier barrier) {
+        long visible = member.visibleIndex();
+        if (visible > member.committedIndex()) {
+            member.readBarrier(barrier);
+        } else {
+            member.awaitApplied(visible, LeaseRenewal.APPLIED_WAIT_NANOS, barrier);
+        }
     }
 
     /**

@@ -63,7 +63,8 @@ final class LeaseRenewal {
                     @Override
                     public void passed() {
                         if (EarlyCommits.isInDoubt(id, member, lessor)) {
-                            renewOnceApplied(id, member.visibleIndex(), result);
+                            EarlyCommits.awaitAcknowledged(
+                                    member, Barrier.of(() -> attempt(id, result), result::failed));
                         } else {
                             attempt(id, result);
                         }
@@ -74,11 +75,6 @@ final class LeaseRenewal {
                         result.failed(reason);
                     }
                 });
-    }
-
-    private void renewOnceApplied(long id, long index, Result result) {
-        member.awaitApplied(
-                index, APPLIED_WAIT_NANOS, Barrier.of(() -> attempt(id, result), result::failed));
     }
 
     private void attempt(long id, Result result) {

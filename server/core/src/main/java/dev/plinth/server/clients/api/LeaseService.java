@@ -124,9 +124,11 @@ final class LeaseService {
                         findTime(id, caller, question);
                     }
                 };
-        member.awaitApplied(
-                EarlyCommits.indexForTimeToLive(id, request.getKeys(), member, lessor),
-                LeaseRenewal.APPLIED_WAIT_NANOS,
+        EarlyCommits.awaitTimeToLive(
+                id,
+                request.getKeys(),
+                member,
+                lessor,
                 CallBarrier.pinning(call, () -> callers.identify(call, answer)));
     }
 

@@ -107,9 +107,11 @@ public final class OwnLeases implements LeaseCalls {
                         result.completeExceptionally(reason);
                     }
                 };
-        member.awaitApplied(
-                EarlyCommits.indexForTimeToLive(id, withKeys, member, lessor),
-                LeaseRenewal.APPLIED_WAIT_NANOS,
+        EarlyCommits.awaitTimeToLive(
+                id,
+                withKeys,
+                member,
+                lessor,
                 Barrier.of(
                         withKeys ? () -> onPool(find, result) : find,
                         result::completeExceptionally));

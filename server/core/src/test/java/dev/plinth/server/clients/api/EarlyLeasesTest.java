@@ -22,7 +22,7 @@ final class EarlyLeasesTest {
     private static final long LEASE = 7;
     private static final long OTHER_LEASE = 8;
 
-    /** The entries after the leader's commit index. It applies those that a call waits for. */
+    /** The entries after the leader's commit index. A read barrier applies them. */
     private final Deque<Runnable> uncommitted = new ArrayDeque<>();
 
     private ServiceSurroundings around;
@@ -36,9 +36,9 @@ final class EarlyLeasesTest {
         lessor.promote(TERM, 0, 0);
         lessor.grant(LEASE, 100, 0);
         leases = new OwnLeases(around.member, lessor, 1 << 20, Runnable::run, TestClock.STOPPED);
-        around.member.onAwait =
-                index -> {
-                    while (around.member.visibleIndex() - uncommitted.size() < index) {
+        around.member.catchUp =
+                () -> {
+                    while (!uncommitted.isEmpty()) {
                         uncommitted.removeFirst().run();
                     }
                 };
