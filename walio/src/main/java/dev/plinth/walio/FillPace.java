@@ -141,23 +141,7 @@ final class FillPace {
 
     /** Whether to reserve the rest now, so that the log will not have to wait for that. */
     boolean givesUp(long zeroedTo) {
-        return isOutpaced(zeroedTo) && position >= givingUpPosition();
-    }
-
-    private long givingUpPosition() {
-        return currentBytes - currentBytes / 8;
-    }
-
-    /**
-     * Whether a recycled segment that gets no zeros must lose another piece of its old records, so
-     * that none are left when the filler gives up.
-     */
-    boolean dropsRecords(long zeroedTo, long recordBytes) {
-        double shareLeft = (double) recordBytes / nextBytes;
-        long end = givingUpPosition();
-        return recordBytes > 0
-                && isOutpaced(zeroedTo)
-                && position >= end - (long) (shareLeft * (end - firstPosition()));
+        return isOutpaced(zeroedTo) && position >= currentBytes - currentBytes / 8;
     }
 
     /** Call this when the segment is complete or abandoned. */

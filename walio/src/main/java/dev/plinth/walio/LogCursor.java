@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads old entries from the segments of a running log, in several calls. It holds no file and no
- * lock in between, so the log may delete or recycle a segment at any time. One thread at a time.
+ * lock in between, so the log may delete a segment at any time. One thread at a time.
  *
  * <p>The segments also contain entries that a later leader has overwritten. So the caller must say
  * which term each entry has.

@@ -15,9 +15,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Checking a segment also needs the head of the next one, which repeats its last crc. So the
  * scrub never touches the segment being written, and leaves the one before it for the next pass.
- * Segments that the log has released are skipped, because they may be deleted or recycled at any
- * time. The scrub drops a segment from the page cache before and after reading it, so that the data
- * really comes from the device.
+ * Segments that the log has released are skipped, because they may be deleted at any time. The
+ * scrub drops a segment from the page cache before and after reading it, so that the data really
+ * comes from the device.
  *
  * <p>A turn may read up to 1 MiB more than requested, or one more record if that is larger. One
  * thread at a time.

@@ -2,12 +2,15 @@ package dev.plinth.walio;
 
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.Errno;
+import dev.plinth.walio.io.OpenFlag;
 import dev.plinth.walio.io.PosixException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
@@ -24,9 +27,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Reserving space with fallocate is not enough: each block must be marked as written on first
  * use, so nearly every sync would commit the file system's journal. The zeros are written in small
  * pieces, each just after a commit ({@link FillPace}). If the log needs the segment before it is
- * finished, the rest is only reserved. Purged segments are recycled ({@link SpareSegments}). Their
- * blocks stay allocated, so the log keeps its space even when the disk fills up. They need zeros
- * too: only by these can a reader tell a torn write from damage.
+ * finished, the rest is only reserved. Each segment is a new file. A purged one would need the same
+ * zeros, because only these let a reader tell a torn write from damage, and somebody else may still
+ * have it. The filler also frees the purged files ({@link PurgedSegments}).
  *
  * <p>One thread at a time prepares the segments: the log's filler thread if it has one, and
  * otherwise the callers of {@link #step} and {@link #take}. Any thread may call the other methods.
@@ -39,9 +42,6 @@ final class SegmentAllocator implements AutoCloseable {
 
     private static final long YIELD_POLL_NANOS = TimeUnit.MICROSECONDS.toNanos(50);
     private static final long FULL_DISK_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-    /** The pause between two steps that shrink a spare file. */
-    static final long SHRINK_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /** An elastic log may be this many times larger than its pace asks for. */
     private static final int SLACK = 4;
@@ -62,7 +62,7 @@ final class SegmentAllocator implements AutoCloseable {
     private final BooleanSupplier isCommitRunning;
     private final SegmentSizes sizes;
     private final FillPace pace;
-    private final SpareSegments spares;
+    private final PurgedSegments purged;
 
     /** Held during each piece of work if there is no filler thread. Taken before the lock. */
     private final ReentrantLock working = new ReentrantLock();
@@ -116,17 +116,8 @@ final class SegmentAllocator implements AutoCloseable {
         this.isCommitRunning = isCommitRunning;
         this.sizes = new SegmentSizes(options, clock.monotonicNanos());
         this.pace = new FillPace(sizes.current(), options.isElastic());
-        this.spares = new SpareSegments(disk);
+        this.purged = new PurgedSegments(options.segmentBytes());
         this.shrunkNanos = clock.monotonicNanos();
-    }
-
-    /** Removes temporary files that a crashed process left behind. */
-    static void removeLeftovers(Disk disk, Path directory) throws IOException {
-        for (String name : disk.list(directory)) {
-            if (name.matches("[01]\\.tmp|(recycled|probe)-.*\\.tmp")) {
-                disk.unlink(directory.resolve(name));
-            }
-        }
     }
 
     /**
@@ -139,7 +130,6 @@ final class SegmentAllocator implements AutoCloseable {
         sizes.found(fileBytes, logPosition);
         pace.resize(sizes.current(), sizes.current());
         pace.begin(logPosition);
-        spares.setWanted(isWorthRecycling(sizes.current()));
         if (options.backgroundFiller()) {
             thread = Thread.ofPlatform().name("wal-filler").daemon().start(this::run);
         }
@@ -215,8 +205,8 @@ final class SegmentAllocator implements AutoCloseable {
                     if (changed.awaitNanos(FULL_DISK_RETRY_NANOS) <= 0) {
                         isOutOfSpace = false;
                     }
-                } else if (spares.hasSurplus()) {
-                    var _ = changed.awaitNanos(SHRINK_PAUSE_NANOS);
+                } else if (!purged.isEmpty()) {
+                    var _ = changed.awaitNanos(PurgedSegments.PAUSE_NANOS);
                 } else if (ready == null) {
                     var _ = changed.awaitNanos(FillPace.IDLE_NANOS);
                 } else {
@@ -242,8 +232,8 @@ final class SegmentAllocator implements AutoCloseable {
             return chores.poll();
         }
         long now = clock.monotonicNanos();
-        if (spares.hasSurplus() && now - shrunkNanos >= SHRINK_PAUSE_NANOS) {
-            return this::shrinkSpare;
+        if (!purged.isEmpty() && now - shrunkNanos >= PurgedSegments.PAUSE_NANOS) {
+            return this::shrinkPurged;
         }
         return isNextWanted ? duePiece(now) : null;
     }
@@ -255,12 +245,7 @@ final class SegmentAllocator implements AutoCloseable {
             return () -> prepare(true, FillPace.LARGE_PIECE_BYTES);
         }
         int pieceBytes = pace.takePiece(zeroedTo, now);
-        if (pieceBytes > 0) {
-            return () -> prepare(false, pieceBytes);
-        }
-        return current != null && pace.dropsRecords(zeroedTo, current.recordBytes())
-                ? () -> dropPiece(current)
-                : null;
+        return pieceBytes > 0 ? () -> prepare(false, pieceBytes) : null;
     }
 
     /** Does one piece of the filler's work. Returns false if none is due. */
@@ -296,8 +281,8 @@ final class SegmentAllocator implements AutoCloseable {
     long idleNanosMax() {
         lock.lock();
         try {
-            if (spares.hasSurplus()) {
-                return SHRINK_PAUSE_NANOS;
+            if (!purged.isEmpty()) {
+                return PurgedSegments.PAUSE_NANOS;
             }
             if (isOutOfSpace) {
                 return FULL_DISK_RETRY_NANOS;
@@ -321,9 +306,9 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    private void shrinkSpare() throws IOException {
+    private void shrinkPurged() {
         yieldToCommits();
-        spares.shrink();
+        purged.shrink();
         shrunkNanos = clock.monotonicNanos();
     }
 
@@ -335,10 +320,6 @@ final class SegmentAllocator implements AutoCloseable {
             SegmentDraft current = draft;
             // The first piece is zeroed even in a hurry, because the next commits go there.
             if (!options.zeroAhead() || (hurried && hasFiller() && current.zeroedTo() > 0)) {
-                current.dropPiece();
-                if (current.recordBytes() > 0) {
-                    return;
-                }
                 if (options.zeroAhead()) {
                     options.observer().fellBackToReservedSpace();
                 }
@@ -352,14 +333,6 @@ final class SegmentAllocator implements AutoCloseable {
                 }
             }
             publish(current.finish());
-        } catch (PosixException e) {
-            giveUp(e);
-        }
-    }
-
-    private void dropPiece(SegmentDraft current) throws IOException {
-        try {
-            current.dropPiece();
         } catch (PosixException e) {
             giveUp(e);
         }
@@ -382,20 +355,15 @@ final class SegmentAllocator implements AutoCloseable {
         }
         // Two names take turns: the log may not have renamed the segment that it took last. So a
         // failed attempt must not use up a name.
-        Path name = directory.resolve(published % 2 + ".tmp");
-        boolean isRecycled = isWorthRecycling(bytes) && spares.takeAs(name);
+        Path name = TemporaryFiles.empty(directory, published);
         SegmentFile file = SegmentFile.create(disk, name, choice.path(), options.sync());
         try {
-            return new SegmentDraft(name, file, bytes, isRecycled);
+            return new SegmentDraft(name, file, bytes);
         } catch (IOException | RuntimeException e) {
             file.close();
             disk.unlink(name);
             throw e;
         }
-    }
-
-    private boolean isWorthRecycling(long bytes) {
-        return bytes >= options.segmentBytes() / SegmentDraft.RECYCLED_PARTS;
     }
 
     /**
@@ -436,6 +404,9 @@ final class SegmentAllocator implements AutoCloseable {
         if (abandoned != null) {
             abandoned.file().close();
             disk.unlink(abandoned.path());
+        }
+        if (purged.freeAll()) {
+            return; // The next attempt has their space.
         }
         LOG.log(
                 System.Logger.Level.WARNING,
@@ -485,11 +456,7 @@ final class SegmentAllocator implements AutoCloseable {
         try {
             nextBytesMax = sizes.reviewed();
             if (preparedBytes() > nextBytesMax) {
-                Path unused = closeUnused().orElseThrow();
-                // Like a purged segment, it is freed in steps.
-                Path spare = SpareSegments.nameFor(directory.resolve("unused-" + published++));
-                disk.rename(unused, spare);
-                recycle(spare);
+                discard(closeUnused().orElseThrow());
             }
             return take(true);
         } finally {
@@ -497,6 +464,18 @@ final class SegmentAllocator implements AutoCloseable {
             working.unlock();
             wakeDriver();
         }
+    }
+
+    /** Deletes a segment that has only zeros. Like a purged one, it is freed in steps. */
+    private void discard(Path unused) throws IOException {
+        DiskFile file = disk.open(unused, 0, OpenFlag.WRITE);
+        try {
+            disk.unlink(unused);
+        } catch (IOException | RuntimeException e) {
+            LogDirectory.closeAll(List.of(file), e);
+            throw e;
+        }
+        free(file);
     }
 
     private long preparedBytes() {
@@ -561,7 +540,6 @@ final class SegmentAllocator implements AutoCloseable {
             Prepared taken = ready;
             ready = null;
             sizes.begun(taken.bytes(), pace.position(), clock.monotonicNanos());
-            spares.setWanted(isWorthRecycling(taken.bytes()));
             pace.resize(taken.bytes(), taken.bytes());
             pace.begin(0);
             changed.signalAll();
@@ -569,14 +547,6 @@ final class SegmentAllocator implements AutoCloseable {
         } finally {
             lock.unlock();
         }
-    }
-
-    /**
-     * Schedules truncation of a complete segment to the end of its last record, as etcd leaves it.
-     * Not urgent: readers accept zeros after the last record.
-     */
-    void trim(SegmentFile file, long exactSize) throws IOException {
-        add(() -> file.writer().ftruncate(exactSize));
     }
 
     /** Closes a segment after all jobs scheduled for it. */
@@ -600,15 +570,9 @@ final class SegmentAllocator implements AutoCloseable {
         wakeDriver();
     }
 
-    /** Whether the next purged segment should go to {@link #recycle}. */
-    boolean wantsRecycled() {
-        return options.zeroAhead() && spares.hasRoom();
-    }
-
     /** Call this before each purge, even if it finds nothing. */
     void beginPurge() throws IOException {
-        spares.beginPurge(isOutOfSpace() ? 0 : freeBytes() / options.segmentBytes());
-        sparesChanged(false);
+        purged.beginPurge(isOutOfSpace() ? 0 : freeBytes() / options.segmentBytes());
     }
 
     private long freeBytes() throws IOException {
@@ -619,28 +583,20 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Reuses or deletes a purged segment, see {@link SpareSegments#offer}. */
-    void recycle(Path file) throws IOException {
-        if (!spares.offer(file)) {
-            disk.unlink(file);
-        }
-        sparesChanged(true);
-    }
-
-    private void sparesChanged(boolean hasNewSpace) throws IOException {
-        while (!hasFiller() && spares.shrink()) {
+    /** Frees the space of a deleted segment, see {@link PurgedSegments#add}. */
+    void free(DiskFile file) {
+        purged.add(file);
+        while (!hasFiller() && purged.shrink()) {
             // Nobody else would do it.
         }
         lock.lock();
         try {
-            isOutOfSpace &= !hasNewSpace;
+            isOutOfSpace = false;
             changed.signalAll();
         } finally {
             lock.unlock();
         }
-        if (hasNewSpace || spares.hasSurplus()) {
-            wakeDriver();
-        }
+        wakeDriver();
     }
 
     /** Whether there was no space to create the next segment, so the disk is about to be full. */
@@ -665,11 +621,11 @@ final class SegmentAllocator implements AutoCloseable {
         joinThread();
         working.lock();
         try {
+            purged.close();
             Optional<Path> unused = closeUnused();
             if (unused.isPresent()) {
                 disk.unlink(unused.get());
             }
-            spares.close();
             for (Chore chore : chores) {
                 chore.run();
             }

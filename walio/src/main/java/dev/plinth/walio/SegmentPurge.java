@@ -64,24 +64,21 @@ final class SegmentPurge {
     }
 
     private boolean removeUnlessLocked(Path path) throws IOException {
-        try (DiskFile file = disk.open(path, 0, OpenFlag.READ, OpenFlag.WRITE)) {
+        DiskFile file = disk.open(path, 0, OpenFlag.READ, OpenFlag.WRITE);
+        try {
             if (!file.tryLock(LockKind.OFD_EXCLUSIVE)) {
+                file.close();
                 return false;
             }
-            if (allocator.wantsRecycled()) {
-                Path recycled = SpareSegments.nameFor(path);
-                disk.rename(path, recycled);
-                // The rename must be durable before the content changes.
-                disk.syncDirectory(directory.path());
-                file.unlock(LockKind.OFD_EXCLUSIVE); // the allocator locks the file itself
-                allocator.recycle(recycled);
-            } else {
-                disk.unlink(path);
-                // Sync after each removal: if a crash brought back an older segment but not the
-                // next one, the log would have a gap.
-                disk.syncDirectory(directory.path());
-            }
-            return true;
+            disk.unlink(path);
+            // Sync after each removal: if a crash brought back an older segment but not the next
+            // one, the log would have a gap.
+            disk.syncDirectory(directory.path());
+        } catch (IOException | RuntimeException e) {
+            LogDirectory.closeAll(List.of(file), e);
+            throw e;
         }
+        allocator.free(file);
+        return true;
     }
 }

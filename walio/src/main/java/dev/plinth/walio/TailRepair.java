@@ -267,20 +267,26 @@ final class TailRepair {
     private void keepCopy(MemorySegment piece) throws IOException {
         Path target = file.path().resolveSibling(file.path().getFileName() + ".broken");
         try {
+            // Somebody may have linked or opened the copy of an earlier repair.
+            removeIfPresent(target);
             copyTo(target, piece, size);
         } catch (PosixException e) {
             if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EDQUOT) {
                 throw e;
             }
-            if (disk.exists(target)) {
-                disk.unlink(target);
-            }
+            removeIfPresent(target);
             LOG.log(
                     System.Logger.Level.WARNING,
                     "no space to keep a copy of the damaged segment; continuing without it:"
                             + " path={0}, error={1}",
                     target,
                     e.getMessage());
+        }
+    }
+
+    private void removeIfPresent(Path path) throws IOException {
+        if (disk.exists(path)) {
+            disk.unlink(path);
         }
     }
 

@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  * WalFencedException}, and the process must exit.
  *
  * <p>A record costs one copy and one crc pass, with no allocation and no system call. A commit
- * costs one system call. A new segment (every 64 MB) costs another write and a sync of the
+ * costs one system call. A new segment (every 64 MB) costs another write and two syncs of the
  * directory.
  *
  * <p>An {@linkplain WalOptions#isElastic elastic} log grows with its load by itself. It becomes
@@ -155,6 +155,8 @@ public final class WriteAheadLog implements AutoCloseable {
         if (!disk.exists(directory)) {
             disk.createDirectory(directory, Disk.OWNER_DIRECTORY);
         }
+        TemporaryFiles.requireNoCreator(disk, directory);
+        TemporaryFiles.removeLeftovers(disk, directory);
         CommitTimer timer = new CommitTimer();
         SegmentAllocator allocator = allocator(disk, clock, directory, options, timer);
         WriteAheadLog log = null;
@@ -227,7 +229,7 @@ public final class WriteAheadLog implements AutoCloseable {
         SegmentAllocator allocator = null;
         WriteAheadLog log = null;
         try {
-            SegmentAllocator.removeLeftovers(disk, directory); // first, in case the disk is full
+            TemporaryFiles.removeLeftovers(disk, directory); // first, in case the disk is full
             recovery.clearTail(options.smallestSegmentBytes());
             allocator = allocator(disk, clock, directory, options, timer);
             held.adopt(disk, recovery, allocator.writePath().path(), options.sync());
@@ -439,7 +441,8 @@ public final class WriteAheadLog implements AutoCloseable {
 
     /**
      * Starts a new segment. At this point the old one is fully durable. The new one gets its final
-     * name only after its head is durable.
+     * name only after its head is durable. From then on, the old one never changes, because others
+     * may link or copy it.
      *
      * @param isEarly whether the log leaves its segment for a smaller one
      * @param mark no entry follows it. The head repeats it, and the name has its index, so that a
@@ -448,16 +451,15 @@ public final class WriteAheadLog implements AutoCloseable {
     private void cut(boolean isEarly, @Nullable SnapshotMark mark) throws IOException {
         Check.that(!hasUncommitted(), "a segment ends with records that are not written");
         try {
-            long exactSize = position();
-            boolean isTrimmed = allocator.sizes().current() - exactSize <= TRIMMED_BYTES_MAX;
+            trim();
             SegmentAllocator.Prepared next = isEarly ? allocator.takeSmaller() : allocator.take();
-            SegmentFile old = tail.file();
             SegmentName name =
                     new SegmentName(
                             tailName.sequence() + 1,
                             mark == null ? lastSavedIndex + 1 : mark.index());
             tail.goTo(next.file());
             tailName = name;
+            Path temporary = hideFromEtcd(next.path());
             putHead();
             if (mark != null) {
                 byte[] data = RecordCodec.encode(mark);
@@ -465,12 +467,9 @@ public final class WriteAheadLog implements AutoCloseable {
             }
             writeBuffer();
             Path path = directory.resolve(name);
-            disk.rename(next.path(), path);
+            disk.rename(temporary, path);
             syncDirectory(directory.path());
             held.add(name, next.file());
-            if (isTrimmed) {
-                allocator.trim(old, exactSize);
-            }
             options.observer().cut(path);
             allocator.add(() ->
                     LOG.log(System.Logger.Level.INFO, "created a new WAL segment: path={0}", path));
@@ -479,6 +478,21 @@ public final class WriteAheadLog implements AutoCloseable {
         } catch (IOException | RuntimeException | Error e) {
             throw fence(e);
         }
+    }
+
+    /** Ends the segment with its last record, as etcd does. Readers also accept zeros after it. */
+    private void trim() throws IOException {
+        if (allocator.sizes().current() - position() <= TRIMMED_BYTES_MAX) {
+            tail.file().writer().ftruncate(position());
+        }
+    }
+
+    /** Durably renames an empty segment before it gets records, see {@link TemporaryFiles}. */
+    private Path hideFromEtcd(Path empty) throws IOException {
+        Path hidden = TemporaryFiles.forHead(empty);
+        disk.rename(empty, hidden);
+        syncDirectory(directory.path());
+        return hidden;
     }
 
     /** Adds the first records of a segment. With them, reading can begin at any segment. */
@@ -644,9 +658,9 @@ public final class WriteAheadLog implements AutoCloseable {
 
     /**
      * Deletes the oldest segments until at most {@code segmentsMax} are left; 0 keeps all. Stops at
-     * the first segment that this or another process has locked, and keeps a few files for
-     * recycling until the next purge. Any thread except the log writer, because it may wait for the
-     * disk.
+     * the first segment that this or another process has locked. The filler then frees their space
+     * in steps. Whoever has linked or opened such a file keeps it unchanged. Any thread except the
+     * log writer, because it may wait for the disk.
      *
      * <p>An elastic log also deletes what exceeds twice as many segments of the size that its last
      * {@link #review} has found.

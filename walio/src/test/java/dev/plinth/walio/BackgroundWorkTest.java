@@ -2,19 +2,23 @@ package dev.plinth.walio;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.walio.io.AllocateMode;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.Errno;
+import dev.plinth.walio.io.OpenFlag;
 import dev.plinth.walio.io.sim.CallKind;
 import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The log fills and frees its files in small steps. Most tests do the filler thread's work. */
@@ -55,28 +59,18 @@ class BackgroundWorkTest {
         return synced;
     }
 
-    private void addSpares(SegmentAllocator allocator, int count) throws IOException {
+    private void addPurged(SegmentAllocator allocator, int count) throws IOException {
         for (int i = 0; i < count; i++) {
-            Path file = SpareSegments.nameFor(WAL.resolve(new SegmentName(i, i).fileName()));
-            disk.putDurableFile(file, new byte[SEGMENT_BYTES]);
-            allocator.recycle(file);
+            allocator.free(deletedFile(SEGMENT_BYTES));
         }
     }
 
-    private void addSpareWithRecords(SegmentAllocator allocator, int bytes) throws IOException {
-        byte[] records = new byte[bytes];
-        Arrays.fill(records, (byte) 7);
-        Path spare = SpareSegments.nameFor(WAL.resolve(new SegmentName(0, 0).fileName()));
-        disk.putDurableFile(spare, records);
-        allocator.recycle(spare);
-    }
-
-    private int recordBytesInNext() throws IOException {
-        int count = 0;
-        for (byte value : disk.content(NEXT)) {
-            count += value == 0 ? 0 : 1;
-        }
-        return count;
+    private DiskFile deletedFile(long bytes) throws IOException {
+        Path path = WAL.resolve("purged");
+        DiskFile file = disk.open(path, Disk.OWNER_FILE, OpenFlag.WRITE, OpenFlag.CREATE);
+        file.fallocate(AllocateMode.EXTEND, 0, bytes);
+        disk.unlink(path);
+        return file;
     }
 
     private long bytesOnDisk() throws IOException {
@@ -187,173 +181,77 @@ class BackgroundWorkTest {
     }
 
     @Test
-    void aSteadyLoadFreesNoFile() throws IOException {
-        WalOptions small = OPTIONS.withSegmentBytes(16 << 10).withBackgroundFiller(false);
-        AtomicInteger removals = new AtomicInteger();
-        try (WriteAheadLog log = WriteAheadLog.create(disk, clock, WAL, METADATA, small)) {
-            disk.faults().stall(CallKind.REMOVE, 1, removals::incrementAndGet);
-            for (int i = 1; i <= 30; i++) {
-                commit(log, i, 16 << 10);
-                if (i % 3 == 0) {
-                    log.releaseTo(i);
-                    log.purge(2);
-                    assertThat(disk.list(WAL)).filteredOn(SegmentName::hasSuffix).hasSize(2);
-                }
-            }
-            assertThat(removals).hasValue(0);
-        }
-    }
-
-    @Test
-    void unusedFilesShrinkInStepsUntilOneIsLeft() throws IOException {
+    void purgedFilesShrinkInSteps() throws IOException {
         try (SegmentAllocator allocator = allocator()) {
             allocator.committed(SEGMENT_BYTES);
             doDueWork(allocator);
-            addSpares(allocator, 3);
-            clock.advance(SegmentAllocator.SHRINK_PAUSE_NANOS);
-            assertThat(doDueWork(allocator)).as("kept until the next purge").isZero();
-            allocator.beginPurge();
-            for (long left = 4L * SEGMENT_BYTES; left > 2L * SEGMENT_BYTES; ) {
-                assertThat(doDueWork(allocator)).isEqualTo(1);
-                left -= SpareSegments.STEP_BYTES;
-                assertThat(bytesOnDisk()).isEqualTo(left);
-                clock.advance(SegmentAllocator.SHRINK_PAUSE_NANOS);
+            addPurged(allocator, 3);
+            for (long left = 3L * SEGMENT_BYTES; left > 0; left -= PurgedSegments.STEP_BYTES) {
+                assertThat(disk.deletedBytes()).isEqualTo(left);
+                clock.advance(allocator.idleNanosMax());
+                assertThat(doDueWork(allocator)).isOne();
             }
-            assertThat(doDueWork(allocator)).isZero();
-            assertThat(disk.list(WAL)).hasSize(2);
-        }
-        assertThat(disk.list(WAL)).isEmpty();
-    }
-
-    /** On a file system that discards, a truncation of a whole segment would stop all logs. */
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void aRecycledSegmentThatIsNeededEarlyLosesItsRecordsButNotItsBlocks(boolean canZeroRanges)
-            throws IOException {
-        try (SegmentAllocator allocator = allocator()) {
-            addSpareWithRecords(allocator, SEGMENT_BYTES);
-            AtomicInteger truncations = new AtomicInteger();
-            disk.faults().stall(CallKind.TRUNCATE, NEXT::equals, 1, truncations::incrementAndGet);
-            if (!canZeroRanges) {
-                disk.faults().refuseAllocate();
-            }
-            allocator.start(0, SEGMENT_BYTES);
-            allocator.take().file().close();
-            assertThat(disk.content(NEXT)).isEqualTo(new byte[SEGMENT_BYTES]);
-            assertThat(truncations).hasValue(canZeroRanges ? 0 : 1);
-        }
-    }
-
-    /** A disk that discards them would stop for all of its users. */
-    @ParameterizedTest
-    @ValueSource(ints = {1, SegmentDraft.RECYCLED_PARTS})
-    void underLargeCommitsARecycledFileLosesItsRecordsInSmallSteps(int timesAsLong)
-            throws IOException {
-        int segmentBytes = 4 << 20;
-        int stepBytes = timesAsLong * SegmentDraft.DROPPED_PIECE_BYTES;
-        WalOptions options = OPTIONS.withSegmentBytes(segmentBytes);
-        WritePathChoice choice = WritePathChoice.make(disk, clock, WAL, options);
-        CountDownLatch complete = completion(NEXT);
-        try (var allocator = new SegmentAllocator(disk, clock, WAL, options, choice, () -> false)) {
-            addSpareWithRecords(allocator, timesAsLong * segmentBytes);
-            int left = timesAsLong * segmentBytes;
-            for (long position = 0; complete.getCount() > 0; position += 400_000) {
-                assertThat(position).isLessThan(segmentBytes);
-                allocator.committed(position);
-                var _ = doDueWork(allocator);
-                int now = recordBytesInNext();
-                assertThat(left - now).as("at %d", position).isLessThanOrEqualTo(stepBytes);
-                left = now;
-            }
-            assertThat(left).isZero();
-            assertThat(disk.content(NEXT).length).isEqualTo(segmentBytes);
+            assertThat(disk.deletedBytes()).isZero();
         }
     }
 
     /** A log that writes 100 MB a second fills so many segments between two purges. */
     @Test
-    void thePurgeOfAFloodedLogFreesNothingAtOnce() throws IOException {
-        try (SegmentAllocator allocator = allocator()) {
-            addSpares(allocator, 48);
-            assertThat(disk.list(WAL)).hasSize(48);
+    void theFilesOfAFloodedLogAreFreedGraduallyAndBeforeTheNextPurge() throws IOException {
+        PurgedSegments purged = new PurgedSegments(WalOptions.SEGMENT_BYTES);
+        for (int i = 0; i < 48; i++) {
+            purged.add(deletedFile(WalOptions.SEGMENT_BYTES));
         }
+        long nanos = 0;
+        while (purged.shrink()) {
+            nanos += PurgedSegments.PAUSE_NANOS;
+        }
+        assertThat(TimeUnit.NANOSECONDS.toSeconds(nanos)).isBetween(15L, 25L);
+        assertThat(disk.openFileCount()).isZero();
     }
 
     @Test
-    void aFileIsDeletedAtOnceIfThereAreTooManyOrItCannotBeOpened() throws IOException {
+    void aFileIsFreedAtOnceIfThereAreTooManyOrItCannotShrink() throws IOException {
         try (SegmentAllocator allocator = allocator()) {
-            addSpares(allocator, SpareSegments.FILES_MAX + 1);
-            assertThat(disk.list(WAL)).hasSize(SpareSegments.FILES_MAX);
-            clock.advance(SegmentAllocator.SHRINK_PAUSE_NANOS);
-            disk.faults().fail(CallKind.OPEN, 1, Errno.EMFILE);
+            addPurged(allocator, PurgedSegments.FILES_MAX + 1);
+            assertThat(disk.openFileCount()).isEqualTo(PurgedSegments.FILES_MAX);
+            clock.advance(PurgedSegments.PAUSE_NANOS);
+            disk.faults().fail(CallKind.TRUNCATE, 1, Errno.ENOSPC);
             assertThat(allocator.step()).isTrue();
-            assertThat(disk.list(WAL)).hasSize(SpareSegments.FILES_MAX - 1);
+            assertThat(disk.openFileCount()).isEqualTo(PurgedSegments.FILES_MAX - 1);
         }
+        assertThat(disk.openFileCount()).isZero();
     }
 
-    @Test
-    void aNearlyFullDiskGetsThePurgedSpaceAtOnce() throws IOException {
-        WalOptions small = OPTIONS.withSegmentBytes(16 << 10).withBackgroundFiller(false);
-        try (WriteAheadLog log = WriteAheadLog.create(disk, clock, WAL, METADATA, small)) {
-            for (int i = 1; i <= 6; i++) {
-                commit(log, i, 16 << 10);
-            }
-            log.releaseTo(6);
-            disk.faults().capacity(bytesOnDisk() + (32 << 10));
-            assertThat(log.purge(2)).hasSize(4);
-            assertThat(disk.list(WAL)).filteredOn(name -> name.endsWith(".tmp")).hasSize(1);
-        }
-    }
-
-    @Test
-    void aDiskThatHasFilledUpGetsTheSpareFilesWithTheNextPurge() throws IOException {
+    /** The server refuses writes long before the disk is full. */
+    @ParameterizedTest
+    @CsvSource({"100, 12", "32, 8", "7, 0"})
+    void aDiskWithLittleRoomGetsThePurgedSpaceSooner(long freeSegments, long waitingFiles)
+            throws IOException {
         try (SegmentAllocator allocator = allocator()) {
-            addSpares(allocator, SpareSegments.KEPT_MAX);
-            disk.faults().capacity(bytesOnDisk());
+            addPurged(allocator, 12);
+            disk.faults().capacity((12 + freeSegments) * SEGMENT_BYTES);
             allocator.beginPurge();
+            assertThat(disk.deletedBytes()).isEqualTo(waitingFiles * SEGMENT_BYTES);
+        }
+    }
+
+    @Test
+    void theNextSegmentGetsThePurgedSpaceIfTheDiskHasFilledUp() throws IOException {
+        try (SegmentAllocator allocator = allocator()) {
+            addPurged(allocator, 2);
+            disk.faults().capacity(2L * SEGMENT_BYTES);
+            doDueWork(allocator);
+            assertThat(allocator.isOutOfSpace()).isFalse();
             assertThat(bytesOnDisk()).isEqualTo(SEGMENT_BYTES);
         }
     }
 
-    /** The server refuses writes long before the disk is full. */
-    @Test
-    void aDiskWithLittleRoomKeepsFewSpareFiles() throws IOException {
-        try (SegmentAllocator allocator = allocator()) {
-            addSpares(allocator, 12);
-            disk.faults().capacity(bytesOnDisk() + 32L * SEGMENT_BYTES);
-            allocator.beginPurge();
-            assertThat(disk.list(WAL)).hasSize(SpareSegments.FEW_FILES_MAX);
-        }
-    }
-
-    /** That is what people do when a disk is full. */
-    @Test
-    void spareFilesMayBeDeletedByHand() throws IOException {
-        CountDownLatch complete = completion(NEXT);
-        try (SegmentAllocator allocator = allocator()) {
-            addSpares(allocator, 2);
-            deleteSpares();
-            allocator.committed(SEGMENT_BYTES);
-            doDueWork(allocator);
-            assertThat(complete.getCount()).isZero();
-            addSpares(allocator, 1);
-            deleteSpares();
-        }
-    }
-
-    private void deleteSpares() throws IOException {
-        for (String name : disk.list(WAL)) {
-            if (name.startsWith("recycled-")) {
-                disk.unlink(WAL.resolve(name));
-            }
-        }
-    }
-
-    /** Two renames, a truncation and a removal, and each of them may be the last call. */
+    /** Each file is removed and then shortened, and each of these calls may be the last one. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aPowerLossDuringAPurgeLeavesOnlyWholeSegments(boolean isKilled) throws IOException {
-        int bytes = (int) SpareSegments.STEP_BYTES + 4096;
+        int bytes = (int) PurgedSegments.STEP_BYTES + 4096;
         WalOptions options = OPTIONS.withSegmentBytes(bytes).withBackgroundFiller(false);
         try (WriteAheadLog log = WriteAheadLog.create(disk, clock, WAL, METADATA, options)) {
             for (int i = 1; i <= 3; i++) {

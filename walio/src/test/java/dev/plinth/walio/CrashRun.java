@@ -11,6 +11,8 @@ import dev.plinth.walio.io.sim.CallKind;
 import dev.plinth.walio.io.sim.DiskFaults;
 import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
+import dev.plinth.walio.peers.EtcdLog;
+import dev.plinth.walio.peers.LogFolderCheck;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -23,9 +25,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * A random history with several power losses, generated from a seed. It contains batches, commits,
  * overwrites by new leaders, snapshot marks, releases and purges, clean restarts and killed
- * processes.
+ * processes. Meanwhile, another process takes finished files. Whatever a process leaves must also
+ * be safe for etcd and for older releases.
  */
-final class CrashRun {
+public final class CrashRun {
     private static final Path WAL = Path.of("/member/wal");
     private static final byte[] METADATA = {8, 42, 16, 43};
     private static final int CRASHES_PER_RUN = 4;
@@ -87,6 +90,10 @@ final class CrashRun {
     private Model acknowledged = new Model();
     private final List<Appended> pending = new ArrayList<>();
     private boolean isCreated;
+
+    /** Whether the folder may have files of Plinth 0.4.0 that no complete start has seen yet. */
+    private boolean hasOldLeftovers;
+
     private long term = 1;
     private long commit;
     private long lastIndex;
@@ -127,6 +134,19 @@ final class CrashRun {
                                 .withQuietSegmentBytes(4 * 4096)
                         : fixed;
         disk.makeDurableDirectory(Path.of("/member"));
+        disk.shareFinishedFiles();
+    }
+
+    /** The first failure among some seeds, or an empty string. For tests that plant bugs. */
+    public static String firstViolation(long first, int count) {
+        for (long seed = first; seed < first + count; seed++) {
+            try {
+                new CrashRun(seed, /* isElastic= */ seed % 3 == 2).run();
+            } catch (RuntimeException | AssertionError e) {
+                return "seed " + seed + ": " + e.getMessage();
+            }
+        }
+        return "";
     }
 
     int crashes() {
@@ -161,12 +181,32 @@ final class CrashRun {
                 // The machine lost power, or the process was killed during a call. After a kill,
                 // everything written is still readable, synced or not, until the next power loss.
                 boolean isKilled = random.nextInt(4) == 0;
-                disk = isKilled ? disk.kill() : disk.crash(random.nextLong());
+                goOnWith(isKilled ? disk.kill() : disk.crash(random.nextLong()));
+                if (random.nextInt(6) == 0) {
+                    addOldLeftovers();
+                }
             }
             start().close();
+            LogFolderCheck.checkSharedFiles(disk);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    private void goOnWith(SimulatedDisk next) {
+        LogFolderCheck.checkSharedFiles(disk);
+        disk = next;
+        disk.shareFinishedFiles();
+    }
+
+    /** Plinth 0.4.0 reuses purged segments, so a kill leaves their records in temporary files. */
+    private void addOldLeftovers() throws IOException {
+        byte[] records = new byte[2 * FrameBuffer.BLOCK];
+        random.nextBytes(records);
+        for (String name : List.of(random.nextInt(2) + ".tmp", "recycled-0.wal.tmp")) {
+            disk.putDurableFile(WAL.resolve(name), records);
+        }
+        hasOldLeftovers = true;
     }
 
     private void planFaults() {
@@ -208,7 +248,7 @@ final class CrashRun {
             }
             SimulatedDisk next = disk.kill();
             close(log);
-            disk = next;
+            goOnWith(next);
             return false;
         }
     }
@@ -243,16 +283,28 @@ final class CrashRun {
         assertThat(isCreated).as("the log is gone").isFalse();
         WriteAheadLog log = WriteAheadLog.create(disk, clock, WAL, METADATA, options);
         isCreated = true;
+        hasOldLeftovers = false;
         return log;
     }
 
     private WriteAheadLog open() throws IOException {
+        if (!hasOldLeftovers) {
+            LogFolderCheck.checkTemporaryFiles(disk, WAL);
+        }
+        EtcdLog etcd = EtcdLog.read(disk, WAL);
+        long lastIndexOfEtcd = etcd.replayFrom(etcd.lastValidMark());
         List<SnapshotMark> marks = SnapshotMarks.valid(disk, WAL);
         SnapshotMark from = marks.isEmpty() ? SnapshotMark.START : marks.getLast();
         assertThat(from.index())
                 .as("an acknowledged mark is gone")
                 .isGreaterThanOrEqualTo(acknowledged.mark.index());
-        return WriteAheadLog.open(disk, clock, WAL, from, 0, options);
+        WriteAheadLog log = WriteAheadLog.open(disk, clock, WAL, from, 0, options);
+        hasOldLeftovers = false;
+        // As in its own logs, etcd keeps old entries that an entry below the mark has replaced.
+        assertThat(lastIndexOfEtcd)
+                .as("etcd's last entry")
+                .isGreaterThanOrEqualTo(log.replay().lastIndex());
+        return log;
     }
 
     /**
@@ -342,7 +394,7 @@ final class CrashRun {
                 // Kill the process: its written data remains, its buffered data does not.
                 SimulatedDisk next = disk.kill();
                 close(log);
-                disk = next;
+                goOnWith(next);
                 disk.faults().losePowerAtCall(random.nextInt(60));
                 return verifyAndAdopt(open());
             }

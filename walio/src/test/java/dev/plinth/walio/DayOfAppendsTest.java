@@ -35,12 +35,9 @@ class DayOfAppendsTest {
     private static final int PURGE_SECONDS = 30;
     private static final int SEGMENTS_MAX = 5;
 
-    /**
-     * The segments with the entries of two snapshots, plus the next one, a recycled one, and
-     * rounding.
-     */
+    /** The segments with the entries of two snapshots, plus the next one and rounding. */
     private static final int FILES_MAX =
-            (int) (2L * SNAPSHOT_ENTRIES * ENTRY_BYTES / SEGMENT_BYTES) + SEGMENTS_MAX + 3;
+            (int) (2L * SNAPSHOT_ENTRIES * ENTRY_BYTES / SEGMENT_BYTES) + SEGMENTS_MAX + 2;
 
     private long cuts;
 

@@ -13,8 +13,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Syncs whose absence only shows after a power loss at the wrong moment: of the data read at start,
- * of the zeros over an unfinished batch, and of the zeros in a recycled segment. Each seed makes
- * the disk keep a different subset of the unsynced writes; with some seeds, it keeps nothing.
+ * and of the zeros over an unfinished batch. Each seed makes the disk keep a different subset of
+ * the unsynced writes; with some seeds, it keeps nothing.
  */
 class DurablePointsTest {
     private static final byte[] METADATA = {8, 1, 16, 2};
@@ -97,36 +97,5 @@ class DurablePointsTest {
         disk = disk.crash(seed);
         byte[] left = disk.content(FIRST);
         assertThat(Arrays.copyOfRange(left, BLOCK, left.length)).containsOnly(0);
-    }
-
-    /** Otherwise, the segment's old records would follow the new ones. */
-    @ParameterizedTest
-    @MethodSource("seeds")
-    void recycledSegmentContainsNoOldRecords(long seed) throws IOException {
-        WriteAheadLog log = create(OPTIONS);
-        long index = 0;
-        while (log.segments().size() < 4) {
-            commit(log, ++index, 3000);
-        }
-        log.releaseTo(index);
-        assertThat(log.purge(3)).hasSize(1);
-        assertThat(disk.list(WAL))
-                .as("kept to be used again")
-                .anyMatch(DurablePointsTest::isKeptForUse);
-        Path before = log.segments().getLast();
-        while (log.segments().getLast().equals(before)) {
-            commit(log, ++index, 3000);
-        }
-        assertThat(disk.list(WAL)).noneMatch(DurablePointsTest::isKeptForUse);
-        Path segment = log.segments().getLast();
-        long end = log.position();
-        disk = disk.crash(seed);
-        byte[] left = disk.content(segment);
-        assertThat(left).hasSizeGreaterThan((int) end);
-        assertThat(Arrays.copyOfRange(left, (int) end, left.length)).containsOnly(0);
-    }
-
-    private static boolean isKeptForUse(String name) {
-        return name.startsWith("recycled-");
     }
 }

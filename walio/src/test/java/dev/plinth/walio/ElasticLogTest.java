@@ -54,9 +54,9 @@ class ElasticLogTest {
     }
 
     private void fill() throws IOException {
-        while (isWoken || filler.idleNanosMax() == SegmentAllocator.SHRINK_PAUSE_NANOS) {
+        while (isWoken || filler.idleNanosMax() == PurgedSegments.PAUSE_NANOS) {
             if (!isWoken) {
-                clock.advance(SegmentAllocator.SHRINK_PAUSE_NANOS);
+                clock.advance(PurgedSegments.PAUSE_NANOS);
             }
             isWoken = false;
             isWoken |= filler.doWork();
@@ -75,7 +75,7 @@ class ElasticLogTest {
     }
 
     private long bytesOnDisk() throws IOException {
-        long bytes = 0;
+        long bytes = disk.deletedBytes();
         for (String name : disk.list(WAL)) {
             bytes += disk.status(WAL.resolve(name)).sizeBytes();
         }

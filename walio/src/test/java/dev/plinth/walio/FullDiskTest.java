@@ -163,8 +163,7 @@ class FullDiskTest {
             assertThat(allocator.step()).isTrue();
             assertThat(allocator.isOutOfSpace()).isTrue();
             disk.faults().capacity(Long.MAX_VALUE);
-            disk.putDurableFile(WAL.resolve("spare"), new byte[0]);
-            allocator.recycle(WAL.resolve("spare")); // ends the pause after the failure
+            clock.advance(allocator.idleNanosMax());
             prepareNext(allocator);
             SegmentAllocator.Prepared next = allocator.take();
             assertThat(next.path()).isNotEqualTo(taken.path());
@@ -201,7 +200,7 @@ class FullDiskTest {
     }
 
     @Test
-    void startFreesSpareFilesBeforeItNeedsSpace() throws IOException {
+    void startFreesLeftoversBeforeItNeedsSpace() throws IOException {
         Path segment;
         try (WriteAheadLog log =
                 WriteAheadLog.create(
@@ -215,7 +214,7 @@ class FullDiskTest {
         }
         byte[] spare = new byte[SEGMENT_BYTES];
         Arrays.fill(spare, (byte) 1);
-        disk.putDurableFile(SpareSegments.nameFor(segment), spare);
+        disk.putDurableFile(WAL.resolve("recycled-0.wal.tmp"), spare);
         disk.faults().capacity(SEGMENT_BYTES + 4096);
         assertThat(read(disk, WAL, options)).isEqualTo(List.of(1L));
     }

@@ -6,9 +6,12 @@ import dev.plinth.walio.image.MountedImage;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -47,6 +50,32 @@ class RealFileSystemTest {
             image.remount();
             try (WriteAheadLog log = open(wal, SMALL)) {
                 assertThat(bytes(log)).isDeepEqualTo(written.toArray(byte[][]::new));
+            }
+        }
+    }
+
+    @Test
+    void whoeverHasLinkedOrOpenedAFinishedSegmentKeepsItUnchanged() throws IOException {
+        Path wal = directory.resolve("wal");
+        WalOptions options = SMALL.withBackgroundFiller(false);
+        List<byte[]> written = new ArrayList<>();
+        try (WriteAheadLog log =
+                WriteAheadLog.create(disk, new SystemClock(), wal, new byte[] {8, 1}, options)) {
+            while (log.segments().size() < 4) {
+                append(log, written);
+            }
+            List<Path> segments = log.segments();
+            byte[] linked = Files.readAllBytes(segments.get(0));
+            byte[] opened = Files.readAllBytes(segments.get(1));
+            Path link = Files.createLink(directory.resolve("link"), segments.get(0));
+            try (InputStream reader = Files.newInputStream(segments.get(1))) {
+                log.releaseTo(written.size());
+                assertThat(log.purge(1)).containsAll(segments.subList(0, 2));
+                for (int i = 0; i < 3; i++) {
+                    append(log, written);
+                }
+                assertThat(link).hasBinaryContent(linked);
+                assertThat(reader).hasBinaryContent(opened);
             }
         }
     }

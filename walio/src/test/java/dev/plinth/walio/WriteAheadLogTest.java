@@ -392,7 +392,21 @@ class WriteAheadLogTest {
     }
 
     @Test
-    void releasedSegmentsArePurgedAndRecycled() throws IOException {
+    void secondCreatorLeavesTheFilesOfTheFirstAlone() throws IOException {
+        WalOptions options =
+                WalOptions.defaults().withSegmentBytes(16 << 10).withBackgroundFiller(false);
+        try (WriteAheadLog first =
+                WriteAheadLog.createAtFirstCommit(
+                        disk, new TestClock(), WAL, new byte[] {8, 1}, options)) {
+            assertThatThrownBy(this::create).hasMessageContaining("already locked");
+            append(first, 1, 1, 10);
+            first.commit();
+        }
+        assertThat(Replay.read(disk, WAL, SnapshotMark.START).lastIndex()).isOne();
+    }
+
+    @Test
+    void releasedSegmentsArePurged() throws IOException {
         long most = 0;
         try (WriteAheadLog log = create()) {
             for (int i = 1; i <= 2000; i++) {

@@ -1,4 +1,4 @@
-/** Finds the real etcd programs that tests compare Plinth with. */
+/** Finds the real etcd programs that tests compare Plinth with, and models how etcd reads files. */
 @NullMarked
 package dev.plinth.walio.peers;
 

@@ -71,6 +71,7 @@ class TrashTest {
         assertThat(real.openFileCount()).isZero();
     }
 
+    /** This much is free once the trash is empty. */
     private void leaveFree(long bytes) throws IOException {
         real.putDurableFile(FOLDER.resolve("other"), new byte[BYTES]);
         real.faults().capacity(BYTES + bytes);
@@ -166,7 +167,7 @@ class TrashTest {
     @Test
     void largeBacklogIsFreedWithoutPauses() throws IOException {
         delete();
-        leaveFree(BYTES);
+        leaveFree(2 * BYTES);
         assertThat(trash.doWork()).isOne();
         assertThat(trash.doWork()).isOne();
     }

@@ -41,6 +41,12 @@ final class Content {
     private final List<Long> pendingSizes = new ArrayList<>();
     private long size;
     private long durableSize;
+    private long changes;
+
+    /** Rises whenever a reader could see other bytes or another length. */
+    long changes() {
+        return changes;
+    }
 
     long size() {
         return size;
@@ -115,11 +121,13 @@ final class Content {
 
     private void put(long number, byte[] bytes) {
         abandoned.remove(number);
+        changes += Arrays.equals(sector(number), bytes) ? 0 : 1;
         byte[] stored = Arrays.equals(bytes, ZEROS) ? ZEROS : bytes;
         pending.computeIfAbsent(number, k -> new ArrayList<>(2)).add(stored);
     }
 
     private void resize(long newSize) {
+        changes++;
         size = newSize;
         pendingSizes.add(newSize);
     }

@@ -79,6 +79,7 @@ public final class SimulatedDisk implements Disk {
     private final Set<SimulatedFile> openFiles = new HashSet<>();
     final List<SimulatedMapping> mappings = new ArrayList<>();
     private long nextInode = 2;
+    private @Nullable Bystander bystander;
 
     /** Creates an empty disk. */
     public SimulatedDisk() {}
@@ -140,6 +141,26 @@ public final class SimulatedDisk implements Disk {
                 MemorySegment.copy(target, ValueLayout.JAVA_BYTE, 0, bytes, 0, bytes.length);
             }
             return bytes;
+        }
+    }
+
+    /**
+     * From now on, another process links or opens finished files ({@link Bystander}). Call this
+     * again for the disk that a crash or a kill returns.
+     */
+    public void shareFinishedFiles() {
+        synchronized (lock) {
+            if (bystander == null) {
+                bystander = new Bystander(this);
+            }
+            showToBystander(Path.of("/"));
+        }
+    }
+
+    /** The files that have changed while the other process had them. The disk may be dead. */
+    public List<Path> changedSharedFiles() {
+        synchronized (lock) {
+            return bystander == null ? List.of() : bystander.changedFiles();
         }
     }
 
@@ -379,6 +400,7 @@ public final class SimulatedDisk implements Disk {
                     List.of(
                             new Entry(from, name(source), null),
                             new Entry(to, name(target), moved)));
+            showToBystander(parent(target));
         }
     }
 
@@ -433,12 +455,24 @@ public final class SimulatedDisk implements Disk {
 
     void closed(SimulatedFile file) {
         openFiles.remove(file);
+        showToBystander(parent(file.path()));
+    }
+
+    private void showToBystander(Path path) {
+        if (bystander != null && find(path) instanceof Inode.Directory directory) {
+            bystander.visit(path, directory);
+        }
+    }
+
+    long openCount(Inode.File file) {
+        return openFiles.stream().filter(open -> open.inode() == file).count();
     }
 
     /** As on Linux, a name that only a crash could bring back does not count. */
     boolean hasOneReference(Inode.File file) {
-        return openFiles.stream().filter(open -> open.refersTo(file)).count() == 1
-                && !leadsTo(root, file);
+        return openCount(file) == 1
+                && !leadsTo(root, file)
+                && (bystander == null || !bystander.holds(file));
     }
 
     private static boolean leadsTo(Inode from, Inode.File file) {
@@ -477,7 +511,21 @@ public final class SimulatedDisk implements Disk {
 
     long freeBytes() {
         long capacity = faults.capacityBytes();
-        return capacity == Long.MAX_VALUE ? capacity : Math.max(0, capacity - usedBytes(root));
+        return capacity == Long.MAX_VALUE
+                ? capacity
+                : Math.max(0, capacity - usedBytes(root) - deletedBytes());
+    }
+
+    /** The space that deleted files still take because they are open. */
+    public long deletedBytes() {
+        synchronized (lock) {
+            return openFiles.stream()
+                    .map(SimulatedFile::inode)
+                    .distinct()
+                    .filter(file -> !leadsTo(root, file))
+                    .mapToLong(SimulatedDisk::usedBytes)
+                    .sum();
+        }
     }
 
     private static long usedBytes(Inode inode) {

@@ -208,8 +208,8 @@ final class SimulatedFile implements DiskFile {
         }
     }
 
-    boolean refersTo(Inode other) {
-        return inode == other;
+    Inode.File inode() {
+        return inode;
     }
 
     @Override

@@ -1,0 +1,165 @@
+package dev.plinth.walio;
+
+import dev.plinth.walio.io.DiskFile;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Frees the space of deleted segments in small steps. A file system that discards freed blocks
+ * stops all writes for a millisecond per megabyte.
+ *
+ * <p>The files have no names any more, and only our descriptors keep their blocks. So a crash
+ * leaves nothing behind. A file shrinks only while ours is {@linkplain DiskFile#isLastReference the
+ * last reference}. If somebody has linked or opened it, or if the kernel cannot tell, we just close
+ * it.
+ *
+ * <p>Any thread.
+ */
+final class PurgedSegments {
+    /** One purge of a flooded log brings dozens of files. Beyond this, they are freed at once. */
+    static final int FILES_MAX = 64;
+
+    /** The limit while the disk has no room for {@link #FILES_MAX} further segments. */
+    static final int FEW_FILES_MAX = 8;
+
+    static final long STEP_BYTES = 256 << 10;
+    static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** The steps grow with the backlog, so that it is gone before a server's next purge. */
+    static final int STEPS_MAX = 1000;
+
+    private record Item(DiskFile file, long bytes) {}
+
+    private final long stepBytesMin;
+    private final Deque<Item> items = new ArrayDeque<>();
+    private long stepBytes;
+    private int filesMax = FILES_MAX;
+    private boolean isClosed;
+
+    PurgedSegments(long segmentBytes) {
+        stepBytesMin = Math.min(STEP_BYTES, segmentBytes / 4);
+    }
+
+    /**
+     * @param freeSegments how many segments still fit on the disk. If they are few, the space
+     *     matters more than a pause, and files are freed at once
+     */
+    void beginPurge(long freeSegments) {
+        synchronized (this) {
+            if (freeSegments >= FILES_MAX) {
+                filesMax = FILES_MAX;
+            } else {
+                filesMax = freeSegments >= FEW_FILES_MAX ? FEW_FILES_MAX : 0;
+            }
+        }
+        for (Item item = pollExcess(); item != null; item = pollExcess()) {
+            free(item.file);
+        }
+    }
+
+    /**
+     * Takes over the descriptor of a deleted file.
+     *
+     * @param file if it has records, its removal must be durable. Otherwise, a power loss could
+     *     bring back a segment that is too short
+     */
+    void add(DiskFile file) {
+        boolean isKept = false;
+        try {
+            isKept = file.isLastReference() && offer(new Item(file, file.size()));
+        } catch (IOException _) {
+            // Some file systems cannot tell who uses a file.
+        } finally {
+            if (!isKept) {
+                free(file);
+            }
+        }
+    }
+
+    private synchronized boolean offer(Item item) {
+        if (!hasRoom()) {
+            return false;
+        }
+        items.addLast(item);
+        long backlogBytes = items.stream().mapToLong(Item::bytes).sum();
+        stepBytes = Math.max(stepBytesMin, backlogBytes / STEPS_MAX);
+        return true;
+    }
+
+    private synchronized boolean hasRoom() {
+        return !isClosed && items.size() < filesMax;
+    }
+
+    synchronized boolean isEmpty() {
+        return items.isEmpty();
+    }
+
+    /** Frees a piece of a file. Returns false if there is none. */
+    boolean shrink() {
+        Item item;
+        long rest;
+        synchronized (this) {
+            item = items.pollFirst();
+            if (item == null) {
+                return false;
+            }
+            rest = item.bytes - stepBytes;
+        }
+        boolean isKept = false;
+        try {
+            // A deleted file can still be opened through /proc, so each step asks again.
+            if (rest > 0 && item.file.isLastReference()) {
+                item.file.ftruncate(rest);
+                isKept = putBack(new Item(item.file, rest));
+            }
+        } catch (IOException _) {
+            // Closing needs no space. If the disk is broken, the next commit reports it.
+        } finally {
+            if (!isKept) {
+                free(item.file);
+            }
+        }
+        return true;
+    }
+
+    private synchronized boolean putBack(Item item) {
+        return hasRoom() && items.offerFirst(item);
+    }
+
+    /** Frees all files at once. Returns false if there were none. */
+    boolean freeAll() {
+        boolean hasFreed = false;
+        for (Item item = poll(); item != null; item = poll()) {
+            free(item.file);
+            hasFreed = true;
+        }
+        return hasFreed;
+    }
+
+    /** Frees all files at once, and also those that come later. */
+    void close() {
+        synchronized (this) {
+            isClosed = true;
+        }
+        freeAll();
+    }
+
+    private synchronized @Nullable Item poll() {
+        return items.pollFirst();
+    }
+
+    private synchronized @Nullable Item pollExcess() {
+        return items.size() > filesMax ? items.pollFirst() : null;
+    }
+
+    private static void free(DiskFile file) {
+        try {
+            file.close();
+        } catch (IOException _) {
+            // The descriptor is gone all the same, and nobody needs the content.
+        }
+    }
+}

@@ -1,0 +1,59 @@
+package dev.plinth.walio;
+
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.OpenFlag;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+
+/**
+ * The temporary files in a log's directory. After a crash, etcd or an older release may find them.
+ *
+ * <p>etcd takes {@code 0.tmp} and {@code 1.tmp} as its next segments without emptying them. Our
+ * next segment has one of these names too, so that etcd puts its space to use. In a directory that
+ * has a log, such a file must therefore never contain anything but zeros.
+ */
+final class TemporaryFiles {
+    /** Plinth 0.4.0 leaves purged segments as {@code recycled-*.tmp}, and under etcd's names. */
+    private static final Pattern LEFTOVER = Pattern.compile("[01]\\.tmp|(recycled|probe)-.*\\.tmp");
+
+    private TemporaryFiles() {}
+
+    /** The name of a segment that has only zeros. Two names take turns. */
+    static Path empty(Path directory, int number) {
+        return directory.resolve(number % 2 + ".tmp");
+    }
+
+    /**
+     * The name that such a segment has while it gets its head. etcd ignores it. The prefix makes
+     * older releases delete it.
+     */
+    static Path forHead(Path empty) {
+        return empty.resolveSibling("probe-head.tmp");
+    }
+
+    /** Fails if another process is creating a log in the directory. */
+    static void requireNoCreator(Disk disk, Path directory) throws IOException {
+        Path first = empty(directory, 0);
+        if (disk.exists(first)) {
+            try (DiskFile file = disk.open(first, 0, OpenFlag.READ, OpenFlag.WRITE)) {
+                SegmentFile.requireLock(file);
+            }
+        }
+    }
+
+    /** Durably removes what a crashed process has left behind. */
+    static void removeLeftovers(Disk disk, Path directory) throws IOException {
+        boolean hasRemoved = false;
+        for (String name : disk.list(directory)) {
+            if (LEFTOVER.matcher(name).matches()) {
+                disk.unlink(directory.resolve(name));
+                hasRemoved = true;
+            }
+        }
+        if (hasRemoved) {
+            disk.syncDirectory(directory);
+        }
+    }
+}
