@@ -3,7 +3,7 @@ package dev.plinth.server.fair;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -58,7 +58,7 @@ public final class Scheduler {
     private long sweptNanos;
 
     /** The running tickets whose requests have yet to arrive. */
-    private final Set<Ticket> arriving = new HashSet<>();
+    private final Set<Ticket> arriving = new LinkedHashSet<>();
 
     /**
      * @param clock monotonic nanoseconds

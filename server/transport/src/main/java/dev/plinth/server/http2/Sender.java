@@ -43,6 +43,7 @@ final class Sender implements Runnable {
     private int initialStreamWindow = DEFAULT_WINDOW_SIZE;
     private boolean isRunning;
     private long turnsTaken;
+    private long sentBytes;
 
     /**
      * @param onResponseEnd called when the last frame of a response has been written
@@ -115,6 +116,11 @@ final class Sender implements Runnable {
     /** A number that changes whenever a part of a response is sent. */
     long turnsTaken() {
         return turnsTaken;
+    }
+
+    /** How much data all streams have sent. */
+    long sentBytes() {
+        return sentBytes;
     }
 
     /** Opens the connection's window. Returns false if it has become too large. */
@@ -210,6 +216,8 @@ final class Sender implements Runnable {
         pings.sent(sent);
         window -= sent;
         stream.sendCredit -= sent;
+        stream.sentBytes += sent;
+        sentBytes += sent;
         if (rest == SendQueue.Rest.ENDED) {
             onResponseEnd.accept(stream);
         } else if (rest == SendQueue.Rest.DATA) {

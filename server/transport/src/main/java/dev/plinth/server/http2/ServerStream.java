@@ -52,6 +52,9 @@ public final class ServerStream extends SendQueue {
     /** The send window minus the size with which the client starts its windows. */
     long sendCredit;
 
+    /** How much data it has sent. */
+    long sentBytes;
+
     boolean hasRequestEnded;
     boolean hasResponseEnded;
     boolean isClosed;
@@ -211,6 +214,14 @@ public final class ServerStream extends SendQueue {
     /** Counts the bytes of all requests on this stream's connection. Any thread may read it. */
     public LongSupplier connectionBytes() {
         return connection.receivedBytes;
+    }
+
+    /**
+     * Counts the data that the client has taken: that of this stream while its own window is
+     * closed, and otherwise that of the whole connection. Only on the event loop.
+     */
+    public long takenBytes() {
+        return isStalled ? sentBytes : connection.sender().sentBytes();
     }
 
     /** Ends the stream at once, and tells its listener. Only on the event loop. */

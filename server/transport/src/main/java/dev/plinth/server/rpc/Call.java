@@ -39,7 +39,8 @@ public abstract class Call {
         /**
          * A request on a socket has announced its length.
          *
-         * @param connectionBytes counts what arrives on its connection; null if it is complete
+         * @param connectionBytes counts what arrives on its connection; null if the call needs
+         *     nothing more from its client to go on
          */
         default Memory announced(int length, @Nullable LongSupplier connectionBytes) {
             return Memory.UNRESERVED;
@@ -137,6 +138,25 @@ public abstract class Call {
      */
     public boolean keepQueueShort() {
         return false;
+    }
+
+    /**
+     * A number that changes by about as much as the client takes of the responses. While the call
+     * only waits for its turn on a busy connection, that includes the responses of other calls.
+     * Only on the {@link #loop}.
+     */
+    public long takenBytes() {
+        return 0;
+    }
+
+    /**
+     * Ends the call without waiting for its client, and drops the messages that it has not taken.
+     * Only on the {@link #loop}. Unlike the other methods, this may call the listener.
+     *
+     * @param status for the server's log and metrics. The client may only see that the call broke
+     */
+    public void evict(Status status) {
+        close(status);
     }
 
     /** Whether the call has ended in another way than by {@link #close}. */

@@ -220,6 +220,25 @@ final class GrpcCall extends IncomingCall {
     }
 
     @Override
+    public long takenBytes() {
+        return stream.takenBytes();
+    }
+
+    /** Clients of etcd resume a watch after this error, and do not repeat a write. */
+    @Override
+    public void evict(Status status) {
+        LOG.log(
+                Level.WARNING,
+                "ended a call of %s from %s: %s"
+                        .formatted(
+                                method().getFullMethodName(),
+                                stream.channel().remoteAddress(),
+                                status.getDescription()));
+        var _ = cancel(status);
+        stream.reset(Http2Error.INTERNAL_ERROR);
+    }
+
+    @Override
     public boolean keepQueueShort() {
         stream.keepShort();
         return true;

@@ -290,7 +290,10 @@ abstract class IncomingCall extends Call implements StreamListener {
         length = (int) announced;
         int missing = length - unreadBytes();
         meter.announced();
-        memory = listener.announced(length, missing > 0 ? stream.connectionBytes() : null);
+        // A method with a single request starts only at the end of the stream.
+        boolean needsMore =
+                missing > 0 || (!isEndPending && method().getType().clientSendsOneMessage());
+        memory = listener.announced(length, needsMore ? stream.connectionBytes() : null);
         if (memory == Memory.AWAITED) {
             stream.holdRequest();
         } else if (missing > 0) {

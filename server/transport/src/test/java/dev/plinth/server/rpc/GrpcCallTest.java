@@ -56,6 +56,39 @@ final class GrpcCallTest extends OpenCalls {
     }
 
     @Test
+    void otherStreamsCountAsProgressOnlyWhileTheOwnWindowIsOpen() {
+        client.initialWindow(100);
+        Begun paused = start(STREAM);
+        client.headers(3, headers(STREAM), false).headers(5, headers(STREAM), false).exchange();
+        paused.send(new byte[40_000]);
+        calls.get(1).send(new byte[45]);
+        client.exchange();
+        assertThat(paused.server.takenBytes()).isEqualTo(100);
+        assertThat(calls.get(2).server.takenBytes()).isEqualTo(150);
+    }
+
+    @Test
+    void evictionEndsACallWhoseResponseIsUnread() {
+        client.initialWindow(0);
+        Begun call = start(UNARY);
+        call.server.respond(new Methods.Plain(new byte[40_000]));
+        client.exchange();
+        call.server.evict(Status.RESOURCE_EXHAUSTED);
+        assertThat(call.events).containsExactly("cancel");
+        assertThat(client.exchange()).containsExactly("RESET 1 INTERNAL_ERROR");
+        assertThat(client.socket().isOpen()).isTrue();
+    }
+
+    @Test
+    void unaryRequestDependsOnItsClientUntilTheStreamEnds() {
+        start(UNARY).server.request(1);
+        client.data(1, framed("a"), false).headers(3, headers(UNARY), false).exchange();
+        calls.getLast().server.request(1);
+        client.data(3, framed("a"), true).exchange();
+        assertThat(calls).extracting(call -> call.dependsOnClient).containsExactly(true, false);
+    }
+
+    @Test
     void unaryCallCannotSucceedWithoutAResponse() {
         start(UNARY).close(Status.OK);
         assertThat(client.exchange())

@@ -36,6 +36,7 @@ abstract class OpenCalls {
         final List<byte[]> arrays = new ArrayList<>();
         Call.Memory memory = Call.Memory.UNRESERVED;
         Runnable afterMessage = () -> {};
+        boolean dependsOnClient;
 
         Begun(Call server) {
             this.server = server;
@@ -43,6 +44,7 @@ abstract class OpenCalls {
 
         @Override
         public Call.Memory announced(int length, @Nullable LongSupplier connectionBytes) {
+            dependsOnClient = connectionBytes != null;
             return memory;
         }
 

@@ -117,7 +117,6 @@ final class KvService {
                 auth.checkUnchanged(caller);
                 recordRead(request, call, startNanos, done.body().size());
                 call.respond(done.revision(), done.body());
-                call.keepOnly(done.body().size());
             }
         }
     }

@@ -237,7 +237,6 @@ final class LeaseService {
 
     private void send(ResponseBody body, UnaryCall call) {
         call.respond(store.currentRevision(), body);
-        call.keepOnly(body.size());
     }
 
     void leases(LeaseLeasesRequest request, UnaryCall call) {

@@ -171,7 +171,6 @@ final class RangeRead {
         if (call.reserve(foundBytes + body.size(), retry)) {
             record(result.size(), body.size());
             call.respond(result.revision(), body);
-            call.keepOnly(body.size());
         }
         return true;
     }

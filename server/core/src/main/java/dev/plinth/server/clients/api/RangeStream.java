@@ -12,8 +12,8 @@ import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.call.ServerStreamHandler;
+import dev.plinth.server.clients.call.StreamMemory;
 import dev.plinth.server.clients.call.StreamSender;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
@@ -30,6 +30,7 @@ import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.result.DirectBody;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
+import dev.plinth.walio.io.Clock;
 import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 import java.util.concurrent.CancellationException;
@@ -53,10 +54,24 @@ import org.jspecify.annotations.Nullable;
  * but a part of several pairs is never larger than twice the target. Only the last part contains
  * the header, {@code more} and {@code count}, so all parts together equal the response of a normal
  * range.
+ *
+ * <p>A stream holds memory only for the part that its client has not taken yet. It asks for that
+ * when it knows the size, and reads the part again if it had to wait.
  */
 final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     private static final long FIRST_CHUNK_KEYS = 10;
     private static final long SORTED_KEYS_MAX = 10_000;
+
+    /** Parts have their full size while all responses take at most such a part of the budget. */
+    private static final int LONG_PARTS_BUDGET_PARTS = 4;
+
+    private static final int SHORT_TARGET_BYTES = 128 << 10;
+
+    /**
+     * A client that takes a part sooner keeps its memory for the next one, so that a list does not
+     * queue once for each part. A slower one lets the calls that wait go first.
+     */
+    private static final long SLOW_PART_NANOS = 1_000_000_000L;
 
     private final LocalMember member;
     private final KeyValueStore store;
@@ -67,6 +82,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     private final Semaphore turns;
     private final KeyspaceShare share;
     private final Executor reads;
+    private final Clock clock;
 
     RangeStream(ServiceContext context) {
         this.auth = context.state().auth();
@@ -74,6 +90,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         this.turns = context.threads().listTurns();
         this.share = context.share();
         this.reads = context.threads().reads();
+        this.clock = context.measurements().clock();
         this.member = context.state().member();
         this.store = context.state().store();
         this.validator = new RequestValidator(context.limits().txnOperationsMax());
@@ -106,14 +123,64 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
             count(request, caller, sender);
             return;
         }
-        try (Reservation reserved = new Reservation(memory, Use.READS)) {
-            // One part is being sent while the next one is prepared.
-            reserved.hold(Math.min(2L * targetBytes, memory.limitBytes() / 2));
+        try (StreamMemory held = new StreamMemory(memory, sender)) {
+            Output output = new Output(sender, held);
             if (request.getSortTarget() == RangeRequest.SortTarget.KEY) {
-                chunks(request, caller, sender);
+                chunks(request, caller, output);
             } else {
-                sorted(request, caller, sender);
+                sorted(request, caller, output);
             }
+        }
+    }
+
+    /** Sends the parts of one stream, each with the memory for its size. One thread at a time. */
+    private final class Output {
+        final StreamSender sender;
+        private final StreamMemory held;
+
+        /** The memory that the next part has asked for in vain; 0 if there is none. */
+        private long lackingBytes;
+
+        Output(StreamSender sender, StreamMemory held) {
+            this.sender = sender;
+            this.held = held;
+        }
+
+        boolean lacksMemory() {
+            return lackingBytes > 0;
+        }
+
+        /** Waits until the next part may be read. Returns false if the call has ended. */
+        boolean awaitRoom() throws RefusedException, InterruptedException {
+            long begunNanos = clock.monotonicNanos();
+            if (!sender.awaitRoom()) {
+                return false;
+            }
+            if (clock.monotonicNanos() - begunNanos > SLOW_PART_NANOS) {
+                held.release();
+            }
+            return !lacksMemory() || held.hold(lackingBytes);
+        }
+
+        /** Returns whether the stream has memory with which it can go on if its part is shorter. */
+        boolean settlesForLess() {
+            if (held.holdsAny()) {
+                lackingBytes = 0;
+            }
+            return !lacksMemory();
+        }
+
+        /** Returns false if the part must be read again after {@link #awaitRoom}. */
+        boolean trySend(EncodedResponse part) {
+            // Even the smallest budget must let a stream through.
+            long bytes = Math.min(part.size(), memory.limitBytes() / 2);
+            lackingBytes = held.tryHold(bytes) ? 0 : bytes;
+            if (lacksMemory()) {
+                part.release();
+                return false;
+            }
+            sender.sendAtOnce(part);
+            return true;
         }
     }
 
@@ -121,34 +188,43 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
      * Sends a sorted range as one part, or refuses it if it is too large for that. etcd sorts each
      * part by itself, and from the eleventh key on it may then skip keys or repeat them.
      */
-    private void sorted(RangeRequest request, Caller caller, StreamSender sender)
+    private void sorted(RangeRequest request, Caller caller, Output output)
             throws RefusedException, InterruptedException {
-        if (!sender.awaitRoom()) {
-            return;
+        while (output.awaitRoom()) {
+            inTurnOnPool(output.sender, () -> sendSorted(request, caller, output));
+            if (!output.lacksMemory()) {
+                return;
+            }
         }
-        inTurnOnPool(sender, () -> sendSorted(request, caller, sender));
     }
 
-    private void sendSorted(RangeRequest request, Caller caller, StreamSender sender)
+    private void sendSorted(RangeRequest request, Caller caller, Output output)
             throws RefusedException {
         // Without an order, a range sorts only one key more than its limit.
         long limit = request.getLimit() > 0 ? request.getLimit() : Long.MAX_VALUE;
         RangeRequest unsorted = request.toBuilder().clearSortTarget().clearKeysOnly().build();
         try (ReadView view = store.read()) {
             long keys = Math.min(limit, SORTED_KEYS_MAX - 1) + 1;
-            RangeResult first = part(unsorted, request.getKey(), keys, request.getRevision(), view);
+            RangeResult first =
+                    part(
+                            unsorted,
+                            request.getKey(),
+                            keys,
+                            request.getRevision(),
+                            targetBytes,
+                            view);
             if (first.more() && first.size() <= limit) {
                 throw RefusedException.of(EtcdError.RANGE_STREAM_SORT_UNSUPPORTED);
             }
-            sendWhole(request, caller, sender, view);
+            var _ = output.trySend(whole(request, caller, view));
         }
     }
 
-    private void sendWhole(RangeRequest request, Caller caller, StreamSender sender, ReadView view)
+    private EncodedResponse whole(RangeRequest request, Caller caller, ReadView view)
             throws RefusedException {
         RangeResult result = view.range(RangeQueries.of(request));
         auth.checkUnchanged(caller);
-        sender.sendAtOnce(chunk(result.revision(), RangeBody.of(result)));
+        return chunk(result.revision(), RangeBody.of(result));
     }
 
     private interface Work {
@@ -237,21 +313,21 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
                 sender,
                 () -> {
                     try (ReadView view = store.read()) {
-                        sendWhole(request, caller, sender, view);
+                        sender.sendAtOnce(whole(request, caller, view));
                     }
                 });
     }
 
-    private void chunks(RangeRequest request, Caller caller, StreamSender sender)
+    private void chunks(RangeRequest request, Caller caller, Output output)
             throws RefusedException, InterruptedException {
         Start start = start(request);
         try (var _ = start.held()) {
-            Parts parts = new Parts(request, caller, sender, start);
-            while (!parts.isComplete && sender.awaitRoom()) {
+            Parts parts = new Parts(request, caller, output, start);
+            while (!parts.isComplete && output.awaitRoom()) {
                 if (parts.mayReachLimit()) {
-                    inTurnOnPool(sender, parts::sendNext);
+                    inTurnOnPool(output.sender, parts::sendNext);
                 } else {
-                    inListTurn(sender, parts::sendNext);
+                    inListTurn(output.sender, parts::sendNext);
                 }
             }
         }
@@ -285,18 +361,19 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     private final class Parts {
         private final RangeRequest request;
         private final Caller caller;
-        private final StreamSender sender;
+        private final Output output;
         private final Start start;
         private ByteString key;
         private long left;
         private long keys = FIRST_CHUNK_KEYS;
         private long delivered;
+        private int target;
         boolean isComplete;
 
-        Parts(RangeRequest request, Caller caller, StreamSender sender, Start start) {
+        Parts(RangeRequest request, Caller caller, Output output, Start start) {
             this.request = request;
             this.caller = caller;
-            this.sender = sender;
+            this.output = output;
             this.start = start;
             this.key = request.getKey();
             this.left = request.getLimit() > 0 ? request.getLimit() : Long.MAX_VALUE;
@@ -309,23 +386,37 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
 
         void sendNext() throws RefusedException {
             long pinned = start.held().revision();
+            if (!output.lacksMemory()) {
+                // After a wait, the part must have the size for which the memory has come.
+                target = targetFor();
+            }
             try (ReadView view = start.held().read()) {
-                RangeResult result = part(request, key, Math.min(keys, left), pinned, view);
+                RangeResult result = part(request, key, Math.min(keys, left), pinned, target, view);
                 auth.checkUnchanged(caller);
                 int size = result.size();
-                left -= size;
-                if (!result.more() || left == 0) {
+                if (!result.more() || left == size) {
                     long count = delivered + rest(request, key, pinned, view, result);
-                    sender.sendAtOnce(chunk(start.current(), RangeBody.last(result, count)));
-                    isComplete = true;
+                    isComplete =
+                            trySend(chunk(start.current(), RangeBody.last(result, count)), size);
                     return;
                 }
                 RangeBody body = RangeBody.pairs(result);
-                sender.sendAtOnce(EncodedResponse.withoutHeader(wrapped(body)));
+                if (!trySend(EncodedResponse.withoutHeader(wrapped(body)), size)) {
+                    return;
+                }
+                left -= size;
                 delivered += size;
                 key = UnsafeByteOperations.unsafeWrap(result.key(size - 1)).concat(KeyBytes.ZERO);
-                keys = nextKeys(size, body.size());
+                keys = body.size() < target / 2 ? 2L * size : size;
             }
+        }
+
+        private boolean trySend(EncodedResponse part, int pairs) {
+            boolean isSent = output.trySend(part);
+            if (!isSent && pairs > 1 && output.settlesForLess()) {
+                keys = pairs / 2;
+            }
+            return isSent;
         }
     }
 
@@ -333,11 +424,16 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
      * Reads the pairs of the next part: {@code keys} of them, or fewer if they are much larger than
      * those before them.
      */
-    private RangeResult part(
-            RangeRequest request, ByteString key, long keys, long pinned, ReadView view) {
+    private static RangeResult part(
+            RangeRequest request,
+            ByteString key,
+            long keys,
+            long pinned,
+            int target,
+            ReadView view) {
         RangeResult result =
-                view.pieceWithin(RangeQueries.of(request, key, keys, pinned), 2L * targetBytes);
-        while (result.size() > 1 && RangeBody.pairs(result).bytes() > 2L * targetBytes) {
+                view.pieceWithin(RangeQueries.of(request, key, keys, pinned), 2L * target);
+        while (result.size() > 1 && RangeBody.pairs(result).bytes() > 2L * target) {
             result = view.piece(RangeQueries.of(request, key, result.size() / 2, pinned));
         }
         return result;
@@ -357,8 +453,15 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
                 : last.count();
     }
 
-    private long nextKeys(long keys, long bytes) {
-        return bytes < targetBytes / 2 ? keys * 2 : keys;
+    /**
+     * Parts are as long as etcd's only while responses hold little memory, so that many paused
+     * clients fit into the rest.
+     */
+    private int targetFor() {
+        long wanted = memory.chargedBytes(Use.READS) + 2L * targetBytes;
+        boolean hasRoom =
+                !memory.isBounded() || wanted <= memory.largestBytes() / LONG_PARTS_BUDGET_PARTS;
+        return hasRoom ? targetBytes : Math.min(targetBytes, SHORT_TARGET_BYTES);
     }
 
     /** A message whose range response has a header. */

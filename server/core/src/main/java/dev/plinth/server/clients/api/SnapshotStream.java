@@ -7,11 +7,11 @@ import dev.plinth.api.etcdserverpb.SnapshotResponse;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendSnapshot;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.call.Gate;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.ServerStreamHandler;
+import dev.plinth.server.clients.call.StreamMemory;
 import dev.plinth.server.clients.call.StreamSender;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
@@ -34,8 +34,6 @@ import java.nio.channels.WritableByteChannel;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -94,31 +92,10 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
             stream(sender);
             return;
         }
-        Reservation held = new Reservation(memory, MemoryBudget.Use.READS);
-        CompletableFuture<?> end = sender.end();
-        try {
-            if (held.tryHold(STREAM_BYTES) || awaitMemory(held, end)) {
+        try (StreamMemory held = new StreamMemory(memory, sender)) {
+            if (held.hold(STREAM_BYTES)) {
                 stream(sender);
             }
-        } finally {
-            // This thread and the call both hold memory, and either may be the last.
-            var _ = end.thenRun(held::close);
-        }
-    }
-
-    /** Returns false if the call has ended first. */
-    private static boolean awaitMemory(Reservation held, CompletableFuture<?> end)
-            throws RefusedException, InterruptedException {
-        CompletableFuture<Boolean> granted = new CompletableFuture<>();
-        var _ = end.thenRun(() -> granted.complete(false));
-        held.await(STREAM_BYTES, () -> granted.complete(true), granted::completeExceptionally);
-        try {
-            return granted.get();
-        } catch (ExecutionException e) {
-            if (e.getCause() instanceof RefusedException refused) {
-                throw refused;
-            }
-            throw new IllegalStateException(e);
         }
     }
 

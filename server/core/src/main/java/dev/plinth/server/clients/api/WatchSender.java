@@ -180,6 +180,7 @@ final class WatchSender {
             return null;
         }
         isPartSent = true;
+        charge.sentOn(call);
         boolean hasMore = part.to() < message.events().size();
         List<byte[]> encoded = part.read(message.events(), store);
         sendFragment(message, hasMore && message.delivery().fragments, encoded);

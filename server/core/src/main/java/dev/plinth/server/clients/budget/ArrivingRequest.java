@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A client can freeze or vanish after it got the memory, and its connection may then stay open
  * for hours. So a request that stops arriving gives its memory to those that wait. It can still be
- * completed, and is charged only for what has arrived.
+ * completed, and is charged only for what has arrived. If there is no room even for that, it is
+ * refused.
  *
  * <p>The request arrives on an event loop; other threads read it, grant memory and take it back.
  */
@@ -30,6 +31,9 @@ public final class ArrivingRequest extends Reservation {
         /** The request has lost its memory, and may keep only what has arrived. */
         default void reclaimed() {}
 
+        /** Runs a task on the event loop on which the request arrives. */
+        void later(Runnable task);
+
         void refuse(RefusedException reason);
     }
 
@@ -38,9 +42,12 @@ public final class ArrivingRequest extends Reservation {
 
     /**
      * A request has stopped if its connection brought little in so many seconds in a row. Its own
-     * bytes would not tell, because a busy client lets its streams take turns.
+     * bytes would not tell so soon, because a busy client lets its streams take turns.
      */
     private static final int STOPPED_SECONDS = 2;
+
+    /** On a busy connection, it has stopped if little of itself arrived in so many seconds. */
+    private static final int PASSED_OVER_SECONDS = 4;
 
     private static final int PROGRESS_BYTES_MIN = 4096;
 
@@ -61,9 +68,14 @@ public final class ArrivingRequest extends Reservation {
     /** Only the event loop writes it. */
     private volatile long arrivedBytes;
 
+    /** Only for the event loop. */
+    private boolean isComplete;
+
     // Only for the thread that counts the seconds.
     private long progressBefore = -1;
     private int stoppedSeconds;
+    private long arrivedBefore;
+    private int passedOverSeconds;
 
     /**
      * @param owner null if the request neither waits nor is refused
@@ -76,7 +88,8 @@ public final class ArrivingRequest extends Reservation {
     /**
      * Call this when a message has announced its length. Returns false if it must wait.
      *
-     * @param connectionBytes counts what arrives on its connection; null if the message is complete
+     * @param connectionBytes counts what arrives on its connection; null if the call needs nothing
+     *     more from its client
      */
     public boolean admits(int messageBytes, @Nullable LongSupplier connectionBytes) {
         Owner waiting = owner;
@@ -162,26 +175,44 @@ public final class ArrivingRequest extends Reservation {
         boolean hasMoved = progressBefore >= 0 && now - progressBefore >= PROGRESS_BYTES_MIN;
         stoppedSeconds = hasMoved ? 0 : stoppedSeconds + 1;
         progressBefore = now;
-        if (othersWait
-                && stoppedSeconds >= STOPPED_SECONDS
-                && memory.fitsUnreserved(arrived)
-                && memory.arriving().remove(this)) {
-            isCovered = false;
-            close();
-            // This thread must not refuse the request, which may be carried out just now.
-            var _ = chargeUnreserved(arrived);
-            Objects.requireNonNull(owner).reclaimed();
+        passedOverSeconds++;
+        if (arrived - arrivedBefore >= PROGRESS_BYTES_MIN) {
+            arrivedBefore = arrived;
+            passedOverSeconds = 0;
+        }
+        boolean hasStopped =
+                stoppedSeconds >= STOPPED_SECONDS || passedOverSeconds >= PASSED_OVER_SECONDS;
+        if (othersWait && hasStopped && memory.arriving().remove(this)) {
+            giveWay(arrived, Objects.requireNonNull(owner));
         }
     }
 
-    /** Call this when the request is complete, if its bytes stay in memory until its end. */
+    private void giveWay(long arrived, Owner told) {
+        if (memory.fitsStoppedRequest(arrived)) {
+            isCovered = false;
+            close();
+            var _ = chargeUnreserved(arrived);
+            told.reclaimed();
+            return;
+        }
+        // This thread must not refuse the request, which may be carried out just now.
+        told.later(() -> {
+            if (!isComplete && unreserved != ENDED) {
+                end();
+                String why = "but its client has stopped sending, and others wait";
+                told.refuse(memory.refusal(Use.REQUESTS, length, why));
+            }
+        });
+    }
+
+    /** Call this when the call needs nothing more from its client. */
     public void arrived() {
+        isComplete = true;
         unwatch();
     }
 
     /** Call this when the message is complete, and has left the network's buffers. */
     public void read() {
-        arrived();
         release(0);
     }
 

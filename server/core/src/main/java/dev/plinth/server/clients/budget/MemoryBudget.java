@@ -7,7 +7,9 @@ import dev.plinth.server.shared.memory.MemoryPool;
 import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.state.result.RefusedException;
+import java.util.Collections;
 import java.util.EnumMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -80,7 +82,9 @@ public final class MemoryBudget {
     private final LongSupplier leaseBytes;
     private final MemoryPool incoming = new MemoryPool(this::incomingBytes, this::largestBytes);
     private final MemoryPool outgoing = new MemoryPool(this::outgoingBytes, this::largestBytes);
-    private final Set<ArrivingRequest> arriving = ConcurrentHashMap.newKeySet();
+    private final Set<ArrivingRequest> arriving =
+            Collections.synchronizedSet(new LinkedHashSet<>());
+    private final PausedClients paused = new PausedClients(this);
     private final Set<Runnable> backlogWaiters = ConcurrentHashMap.newKeySet();
     private final AtomicInteger secondsWithoutReserve = new AtomicInteger();
     private final AtomicLong backlog = new AtomicLong();
@@ -272,6 +276,10 @@ public final class MemoryBudget {
         return arriving;
     }
 
+    PausedClients paused() {
+        return paused;
+    }
+
     /** Has a timer call {@link #secondPassed}, only while something arrives or waits. */
     public void countSecondsOn(ScheduledExecutorService newTimer) {
         timer = newTimer;
@@ -309,6 +317,9 @@ public final class MemoryBudget {
         }
         incoming.secondPassed();
         outgoing.secondPassed();
+        if (outgoing.waiting() > 0) {
+            paused.secondPassed();
+        }
         if (waitingCalls() > 0) {
             fellShort();
         }
@@ -394,6 +405,11 @@ public final class MemoryBudget {
     /** Whether so many more such bytes would stay within their limit. */
     boolean fitsUnreserved(long bytes) {
         return unreserved.get() + bytes <= forUnreserved.limitBytes();
+    }
+
+    /** The same for half of that limit. The other half is for requests that wait. */
+    boolean fitsStoppedRequest(long bytes) {
+        return unreserved.get() + bytes <= forUnreserved.limitBytes() / 2;
     }
 
     /**

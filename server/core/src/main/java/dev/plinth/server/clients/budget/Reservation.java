@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.shared.memory.MemoryPool;
 import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.state.result.RefusedException;
@@ -34,6 +35,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     private volatile long held;
     private volatile long overdrawn;
     private volatile @Nullable Wait latestWait;
+    private volatile boolean dependsOnClient;
 
     public Reservation(MemoryBudget memory, Use use) {
         this.memory = memory;
@@ -179,6 +181,20 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         }
     }
 
+    /**
+     * Says that from now on, this call's client decides how long the memory is held. If it stops
+     * reading while others wait, its call ends; see {@link PausedClients}.
+     */
+    public void dependsOn(Call call) {
+        if (memory.isBounded() && !dependsOnClient) {
+            dependsOnClient = true;
+            memory.paused().add(this, call);
+            if (held == CLOSED) {
+                memory.paused().remove(this);
+            }
+        }
+    }
+
     /** Gives back what is held beyond this amount. */
     public void shrinkTo(long bytes) {
         if (bytes < held) {
@@ -212,6 +228,9 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     public void close() {
         give(HELD.getAndSet(this, CLOSED));
         overdraw(0);
+        if (dependsOnClient) {
+            memory.paused().remove(this);
+        }
         Wait wait = latestWait;
         if (wait != null) {
             memory.poolOf(use).cancel(wait);

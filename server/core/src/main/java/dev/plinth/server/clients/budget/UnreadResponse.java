@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +50,13 @@ public final class UnreadResponse implements AutoCloseable {
         refusal = why;
         isWaiting = false;
         waited.run();
+    }
+
+    /** Call this when the response is sent; see {@link Reservation#dependsOn}. */
+    public void sentOn(Call call) {
+        if (reservation.heldBytes() > 0) {
+            reservation.dependsOn(call);
+        }
     }
 
     public boolean isWaiting() {

@@ -199,6 +199,13 @@ public abstract class Receiver extends PinnedCall {
         }
     }
 
+    /** Call this when the client has ended its only request. */
+    final void requestEnded() {
+        if (arriving != null) {
+            arriving.arrived();
+        }
+    }
+
     /** Takes over a complete request. */
     protected abstract void received(byte[] array, int offset, int length);
 

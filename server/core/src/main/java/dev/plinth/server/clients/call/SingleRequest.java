@@ -98,6 +98,7 @@ public abstract class SingleRequest extends Receiver implements Pace {
 
     @Override
     public final void halfClosed() {
+        requestEnded();
         if (length < 0) {
             fail(Status.INTERNAL.withDescription("Half-closed without a request"));
         } else {

@@ -38,7 +38,7 @@ public final class StreamSender {
     }
 
     /** Completes at the end of the call, when nothing waits for the receiver. Ask only once. */
-    public CompletableFuture<?> end() {
+    CompletableFuture<?> end() {
         CompletableFuture<Boolean> end = new CompletableFuture<>();
         request.whenEnded(() -> end.complete(true));
         return end;

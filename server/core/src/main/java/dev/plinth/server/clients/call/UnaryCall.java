@@ -137,6 +137,11 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     }
 
     @Override
+    public final void later(Runnable task) {
+        call.later(task);
+    }
+
+    @Override
     protected final boolean mayStart() {
         return shared.gate().passes(this);
     }
@@ -314,6 +319,10 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         if (others != null && bytes >= UnreadResponses.COUNTED_BYTES_MIN) {
             isCounted = true;
             others.add(this, bytes);
+            Reservation own = responseMemory;
+            if (own != null) {
+                own.dependsOn(call);
+            }
         }
     }
 
@@ -384,17 +393,20 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         }
         long readNanos = foundNanos == 0 ? 0 : foundNanos - readableNanos;
         worked(response.isPaced() ? 0 : response.size(), readNanos);
+        int size = response.size();
         if (response.isPaced()) {
             // Each of its pieces takes a turn.
             leave(/* isMeasured= */ true);
         } else {
-            holds(response.size());
+            holds(size);
         }
         try {
             call.respond(response);
         } finally {
             leave(/* isMeasured= */ true);
         }
+        // The client decides how long the rest is held. A short response is a part of its call.
+        keepOnly(size < UnreadResponses.COUNTED_BYTES_MIN ? 0 : size);
         report(response, Status.OK);
     }
 

@@ -162,6 +162,11 @@ final class BodyMemory {
                     }
 
                     @Override
+                    public void later(Runnable task) {
+                        onLoop(task);
+                    }
+
+                    @Override
                     public void refuse(RefusedException reason) {
                         isRefused = true;
                         endWait(() -> owner.refused(ErrorMapping.status(reason)));
@@ -170,11 +175,15 @@ final class BodyMemory {
     }
 
     private void endWait(Runnable next) {
+        onLoop(() -> {
+            isWaiting = false;
+            next.run();
+        });
+    }
+
+    private void onLoop(Runnable task) {
         try {
-            loop.execute(() -> {
-                isWaiting = false;
-                next.run();
-            });
+            loop.execute(task);
         } catch (RejectedExecutionException _) {
             // The event loop has stopped, and has closed its connections.
         }

@@ -363,6 +363,7 @@ final class GatewayCall implements Exchange {
         }
         begin(Status.OK);
         responder.chunk(document, true);
+        started().took(document.length);
         requestMore();
     }
 
@@ -450,6 +451,7 @@ final class GatewayCall implements Exchange {
                 if (!over) {
                     begin(Status.OK);
                     responder.chunk(piece, endsDocument);
+                    started().took(piece.length);
                 }
             });
         }
@@ -530,6 +532,11 @@ final class GatewayCall implements Exchange {
         @Override
         public void readOn() {
             responder.readOn();
+        }
+
+        @Override
+        public void evicted(Status status) {
+            fail(status);
         }
 
         @Override

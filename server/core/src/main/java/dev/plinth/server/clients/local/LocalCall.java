@@ -44,6 +44,9 @@ public final class LocalCall extends Call {
 
         /** {@link LocalCall#takesRequest} has become true. */
         default void readOn() {}
+
+        /** The call is about to end, because the caller does not take its responses. Drop them. */
+        default void evicted(Status status) {}
     }
 
     private final MethodTable.Entry entry;
@@ -61,6 +64,7 @@ public final class LocalCall extends Call {
     private boolean isPassing = true;
     private boolean hasServiceEnded;
     private boolean hasCallerEnded;
+    private long takenBytes;
 
     // Guarded by this object's lock.
     private final ArrayDeque<EncodedResponse> responses = new ArrayDeque<>(1);
@@ -149,6 +153,22 @@ public final class LocalCall extends Call {
         if (isReady()) {
             listener.ready();
         }
+    }
+
+    /** Reports that the caller's own client has taken so much of a response. */
+    public void took(int bytes) {
+        takenBytes += bytes;
+    }
+
+    @Override
+    public long takenBytes() {
+        return takenBytes;
+    }
+
+    @Override
+    public void evict(Status status) {
+        cancel(status);
+        caller.evicted(status);
     }
 
     /** Ends the call at once, and drops the responses that wait. */

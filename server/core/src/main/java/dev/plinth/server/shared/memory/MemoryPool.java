@@ -1,7 +1,7 @@
 package dev.plinth.server.shared.memory;
 
-import java.util.LinkedHashSet;
-import java.util.SequencedSet;
+import java.util.LinkedHashMap;
+import java.util.SequencedMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +39,10 @@ public final class MemoryPool {
     /** The amounts of one size. */
     private static final class Lane {
         final AtomicLong taken = new AtomicLong();
-        final SequencedSet<Waiter> waiters = new LinkedHashSet<>();
+
+        /** Each with the value of {@link #seconds} at its arrival. */
+        final SequencedMap<Waiter, Long> waiters = new LinkedHashMap<>();
+
         volatile int waiting;
         int stalledSeconds;
     }
@@ -48,6 +51,9 @@ public final class MemoryPool {
     private final LongSupplier largestBytes;
     private final Lane small = new Lane();
     private final Lane large = new Lane();
+
+    /** Counts the calls of {@link #secondPassed}. Guarded by this object's lock. */
+    private long seconds;
 
     /**
      * @param roomBytes the usual limit; may change
@@ -68,6 +74,15 @@ public final class MemoryPool {
 
     public int waiting() {
         return small.waiting + large.waiting;
+    }
+
+    /** Whether somebody has waited for at least a whole second. */
+    public synchronized boolean hasLongWait() {
+        return hasLongWait(small) || hasLongWait(large);
+    }
+
+    private boolean hasLongWait(Lane lane) {
+        return !lane.waiters.isEmpty() && seconds - lane.waiters.firstEntry().getValue() > 1;
     }
 
     /** Takes an amount if it fits and has nobody to wait behind. */
@@ -127,7 +142,7 @@ public final class MemoryPool {
             if (lane.waiters.isEmpty()) {
                 lane.stalledSeconds = 0;
             }
-            lane.waiters.add(waiter);
+            lane.waiters.put(waiter, seconds);
             lane.waiting = lane.waiters.size();
         }
         // The memory may have come back before this waiter was visible.
@@ -143,7 +158,7 @@ public final class MemoryPool {
 
     private synchronized boolean remove(Waiter waiter) {
         Lane lane = laneOf(waiter.bytes());
-        boolean wasWaiting = lane.waiters.remove(waiter);
+        boolean wasWaiting = lane.waiters.remove(waiter) != null;
         lane.waiting = lane.waiters.size();
         return wasWaiting;
     }
@@ -160,7 +175,7 @@ public final class MemoryPool {
     }
 
     private synchronized @Nullable Waiter nextThatFits(Lane lane) {
-        if (lane.waiters.isEmpty() || !takeIfFits(lane.waiters.getFirst().bytes(), 0)) {
+        if (lane.waiters.isEmpty() || !takeIfFits(lane.waiters.firstEntry().getKey().bytes(), 0)) {
             return null;
         }
         lane.stalledSeconds = 0;
@@ -168,7 +183,7 @@ public final class MemoryPool {
     }
 
     private Waiter removeFirst(Lane lane) {
-        Waiter first = lane.waiters.removeFirst();
+        Waiter first = lane.waiters.pollFirstEntry().getKey();
         lane.waiting = lane.waiters.size();
         return first;
     }
@@ -176,6 +191,7 @@ public final class MemoryPool {
     /** Call this once a second. It notices that the room has grown, and ends hopeless waits. */
     public void secondPassed() {
         synchronized (this) {
+            seconds++;
             small.stalledSeconds++;
             large.stalledSeconds++;
         }

@@ -35,6 +35,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -412,12 +413,22 @@ final class SmallRequestsTest {
     void responseInAKeyspaceDoesNotUseTheMemoryOfKeptValues() {
         becomeKeyspace();
         store(1, 1);
-        call(keepAll(1).addSuccess(0, RequestOp.newBuilder().setRequestRange(range("k0", ""))));
+        FakeCall call =
+                call(
+                        keepAll(1)
+                                .addSuccess(
+                                        0,
+                                        RequestOp.newBuilder().setRequestRange(range("k0", ""))));
         long before = memory.chargedBytes(Use.READS);
+        AtomicLong whileSending = new AtomicLong();
+        call.receiver = _ -> whileSending.set(memory.chargedBytes(Use.READS));
         store(1, LARGE_BYTES);
         applyProposal();
 
-        assertThat(memory.chargedBytes(Use.READS) - before).isGreaterThan(LARGE_BYTES - 8192);
+        assertThat(whileSending.get() - before).isGreaterThan(LARGE_BYTES - 8192);
+        assertThat(memory.chargedBytes(Use.READS))
+                .as("until the client reads")
+                .isBetween((long) LARGE_BYTES, LARGE_BYTES + 8192L);
     }
 
     @ParameterizedTest

@@ -8,6 +8,8 @@ import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ArrivingRequestTest {
     private static final int BUDGET = 10_000;
@@ -17,6 +19,8 @@ class ArrivingRequestTest {
     private final List<RefusedException> refusals = new ArrayList<>();
 
     private final List<ArrivingRequest> admitted = new ArrayList<>();
+
+    private final List<Runnable> loop = new ArrayList<>();
 
     private long connectionBytes;
 
@@ -37,6 +41,11 @@ class ArrivingRequestTest {
         @Override
         public void reclaimed() {
             reclaimed++;
+        }
+
+        @Override
+        public void later(Runnable task) {
+            loop.add(task);
         }
 
         @Override
@@ -127,14 +136,32 @@ class ArrivingRequestTest {
     }
 
     @Test
-    void requestKeepsItsMemoryWhileItsClientSendsOnOtherStreams() {
+    void requestKeepsItsMemoryForLongerWhileItsClientSendsOnOtherStreams() {
         assertThat(announce(unary(), 8000)).isTrue();
         assertThat(announce(unary(), 7000)).isFalse();
-        for (int second = 0; second < 5; second++) {
+        for (int second = 0; second < 4; second++) {
+            assertThat(admitted).isEmpty();
             connectionBytes += 16 << 10;
             memory.secondPassed();
         }
-        assertThat(admitted).isEmpty();
+        assertThat(admitted).hasSize(1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void stoppedRequestIsRefusedIfWhatHasArrivedDoesNotFit(boolean completesJustThen) {
+        ArrivingRequest frozen = unary();
+        assertThat(announce(frozen, 8000)).isTrue();
+        frozen.received(7000);
+        assertThat(announce(unary(), 7000)).isFalse();
+        memory.secondPassed();
+        memory.secondPassed();
+        if (completesJustThen) {
+            frozen.arrived();
+        }
+        loop.forEach(Runnable::run);
+        assertThat(refusals).hasSize(completesJustThen ? 0 : 1);
+        assertThat(admitted).hasSameSizeAs(refusals);
     }
 
     @Test
@@ -143,6 +170,7 @@ class ArrivingRequestTest {
         assertThat(announce(first, 8000)).isTrue();
         first.received(8000);
         first.read();
+        first.arrived();
         assertThat(announce(unary(), 7000)).isFalse();
         for (int second = 0; second < 5; second++) {
             memory.secondPassed();

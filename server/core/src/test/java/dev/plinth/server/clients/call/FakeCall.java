@@ -34,6 +34,7 @@ public final class FakeCall extends Call {
     public int sent;
     public boolean isReady = true;
     public long nanosLeft = Long.MAX_VALUE;
+    public long takenBytes;
 
     /** Gets each message while it is being sent, because its data may not be there later. */
     public Consumer<EncodedResponse> receiver = _ -> {};
@@ -130,6 +131,16 @@ public final class FakeCall extends Call {
     @Override
     public boolean isReady() {
         return isReady;
+    }
+
+    @Override
+    public long takenBytes() {
+        return takenBytes;
+    }
+
+    @Override
+    public void evict(Status status) {
+        cancel();
     }
 
     @Override

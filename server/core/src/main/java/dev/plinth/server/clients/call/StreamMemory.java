@@ -1,0 +1,70 @@
+package dev.plinth.server.clients.call;
+
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.Reservation;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+
+/**
+ * The memory for the messages of a server stream. A call has at most one. If its client stops
+ * reading while others wait, the call ends. For the thread that sends.
+ */
+public final class StreamMemory implements AutoCloseable {
+    private final Reservation held;
+    private final CompletableFuture<?> end;
+    private volatile CompletableFuture<Boolean> granted = new CompletableFuture<>();
+
+    public StreamMemory(MemoryBudget memory, StreamSender sender) {
+        this.held = new Reservation(memory, MemoryBudget.Use.READS);
+        this.end = sender.end();
+        held.dependsOn(sender.call());
+        var _ = end.thenRun(() -> granted.complete(false));
+    }
+
+    /**
+     * Holds exactly this much, or returns false and keeps what it has. A stream that holds
+     * something passes the calls that wait.
+     */
+    public boolean tryHold(long bytes) {
+        held.shrinkTo(bytes);
+        return holdsAny() ? held.tryGrowTo(bytes) : held.tryHold(bytes);
+    }
+
+    public boolean holdsAny() {
+        return held.heldBytes() > 0;
+    }
+
+    /** Blocks until this much is held. Returns false if the call has ended first. */
+    public boolean hold(long bytes) throws RefusedException, InterruptedException {
+        if (tryHold(bytes)) {
+            return true;
+        }
+        release();
+        CompletableFuture<Boolean> wait = new CompletableFuture<>();
+        granted = wait;
+        if (end.isDone()) {
+            return false;
+        }
+        held.await(bytes, () -> wait.complete(true), wait::completeExceptionally);
+        try {
+            return wait.get();
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof RefusedException refused) {
+                throw refused;
+            }
+            throw new IllegalStateException(e);
+        }
+    }
+
+    /** Gives back the memory of messages that the client has taken. */
+    public void release() {
+        held.shrinkTo(0);
+    }
+
+    /** Gives everything back when the call has ended, because the last message may still wait. */
+    @Override
+    public void close() {
+        var _ = end.thenRun(held::close);
+    }
+}
