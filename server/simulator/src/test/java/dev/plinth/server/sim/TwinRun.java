@@ -22,6 +22,10 @@ final class TwinRun {
     private static final long TTL_SECONDS = 3_600;
     private static final long UNKNOWN_LEASE = 7;
     private static final ByteString BURST_KEY = ByteString.copyFromUtf8("k00");
+
+    /** The leader stores a burst in many batches, and may declare the first ones. */
+    private static final long BURST_GAP_NANOS = SimulationOptions.MILLI;
+
     private static final int HEARTBEATS_BETWEEN_CALLS = 2;
 
     enum Kind {
@@ -175,11 +179,13 @@ final class TwinRun {
             case REPAIRED -> repair(follower);
         }
         for (int i = 0; i < step.puts(); i++) {
-            client.send(
-                    workload.largePut(
-                            client.number(), BURST_KEY, TwinSchedule.BURST_PUT_BYTES, time.now()),
-                    members[0]);
+            time.after(i * BURST_GAP_NANOS, this::putLargeValue);
         }
+    }
+
+    private void putLargeValue() {
+        int bytes = TwinSchedule.BURST_PUT_BYTES;
+        client.send(workload.largePut(client.number(), BURST_KEY, bytes, time.now()), members[0]);
     }
 
     private void setCut(SimulatedMember follower, int firstOther, boolean isCut) {
