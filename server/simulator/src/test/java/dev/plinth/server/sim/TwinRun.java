@@ -94,8 +94,8 @@ final class TwinRun {
         }
     }
 
-    long simulatedNanos() {
-        return time.now();
+    Timeline time() {
+        return time;
     }
 
     private void await(String what, BooleanSupplier condition) {

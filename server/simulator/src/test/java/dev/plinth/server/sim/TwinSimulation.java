@@ -1,6 +1,7 @@
 package dev.plinth.server.sim;
 
 import dev.plinth.server.sim.TwinRun.Call;
+import dev.plinth.server.sim.campaign.Outcome;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -22,11 +23,11 @@ public final class TwinSimulation {
     private TwinSimulation() {}
 
     /**
-     * Returns the simulated nanoseconds, or throws the first {@link Violation}.
+     * Runs one seed, or throws its first {@link Violation}.
      *
      * @param trace receives the readable trace; null for none
      */
-    public static long run(long seed, @Nullable Consumer<String> trace) {
+    public static Outcome run(long seed, @Nullable Consumer<String> trace) {
         SimulationOptions options = SimulationOptions.forTwin(seed, /* isOneRoundTrip= */ true);
         TwinSchedule schedule = TwinSchedule.draw(options);
         TwinRun ordinary =
@@ -36,7 +37,9 @@ public final class TwinSimulation {
                         labelled("ordinary", trace));
         TwinRun shortcuts = new TwinRun(options, schedule, labelled("shortcuts", trace));
         compare(ordinary.run(), shortcuts.run(), schedule, options.electionNanos() / 10);
-        return ordinary.simulatedNanos() + shortcuts.simulatedNanos();
+        return new Outcome(
+                ordinary.time().now() + shortcuts.time().now(),
+                "hashes %x and %x".formatted(ordinary.time().hash(), shortcuts.time().hash()));
     }
 
     /** The first violation among {@code count} seeds, with its seed, or an empty string. */

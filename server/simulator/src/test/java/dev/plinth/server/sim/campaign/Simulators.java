@@ -2,6 +2,7 @@ package dev.plinth.server.sim.campaign;
 
 import dev.plinth.raft.sim.RaftSeed;
 import dev.plinth.server.sim.ServerSimulationCampaign;
+import dev.plinth.server.sim.TwinSimulation;
 import dev.plinth.server.sim.keyspaces.KeyspaceSimulation;
 import dev.plinth.server.sim.steward.StewardSeed;
 import java.util.List;
@@ -15,6 +16,7 @@ final class Simulators {
             List.of(
                     new Simulator("raft", 1, 50, Simulators::raft),
                     new Simulator("server", 10, 30, ServerSimulationCampaign::run),
+                    new Simulator("twin", 2, 10, TwinSimulation::run),
                     new Simulator("steward", 3, 3, StewardSeed::inStatefulSet),
                     new Simulator("steward-machines", 1, 2, StewardSeed::onMachines),
                     new Simulator("keyspaces", 3, 2, KeyspaceSimulation::run));
