@@ -91,10 +91,14 @@ final class FakeServer implements AutoCloseable {
     private final Server server;
 
     FakeServer() {
+        this(0);
+    }
+
+    FakeServer(int port) {
         try {
             server =
                     NettyServerBuilder.forAddress(
-                                    new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+                                    new InetSocketAddress(InetAddress.getLoopbackAddress(), port))
                             .addService(health.getHealthService())
                             .addService(new Keys())
                             .addService(new Logins())

@@ -2,6 +2,7 @@ package dev.plinth.client.engine;
 
 import dev.plinth.server.outbound.EndpointList;
 import dev.plinth.server.outbound.GrpcChannels;
+import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.grpc.netty.NettyChannelBuilder;
@@ -11,6 +12,8 @@ import java.security.GeneralSecurityException;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
@@ -22,9 +25,17 @@ import org.jspecify.annotations.Nullable;
 final class Connection implements AutoCloseable {
     private static final int TERMINATION_SECONDS = 10;
 
+    /**
+     * After each failed attempt to connect, gRPC waits longer, up to two minutes, and it has no
+     * setting for that. Calls would fail and leases expire long after the servers are back. So a
+     * channel that reaches no server starts again with the shortest pause at this interval.
+     */
+    private static final int BACKOFF_RESET_SECONDS = 5;
+
     private final EngineSettings settings;
     private final GrpcChannels ways;
     private final ManagedChannel channel;
+    private final Future<?> backoffResets;
 
     /** Null if the caller supplied the event loops. */
     private final @Nullable EventLoops own;
@@ -33,11 +44,24 @@ final class Connection implements AutoCloseable {
             EngineSettings settings,
             GrpcChannels ways,
             ManagedChannel channel,
+            ScheduledExecutorService timer,
             @Nullable EventLoops own) {
         this.settings = settings;
         this.ways = ways;
         this.channel = channel;
         this.own = own;
+        this.backoffResets =
+                timer.scheduleWithFixedDelay(
+                        () -> resetBackoffIfFailing(channel),
+                        BACKOFF_RESET_SECONDS,
+                        BACKOFF_RESET_SECONDS,
+                        TimeUnit.SECONDS);
+    }
+
+    private static void resetBackoffIfFailing(ManagedChannel channel) {
+        if (channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
+            channel.resetConnectBackoff();
+        }
     }
 
     /**
@@ -59,7 +83,7 @@ final class Connection implements AutoCloseable {
                             settings.encrypts() ? files.context() : null);
             ManagedChannel channel =
                     ways.open(loops.group(), builder -> configure(builder, settings));
-            return new Connection(settings, ways, channel, own);
+            return new Connection(settings, ways, channel, loops.group(), own);
         } catch (IOException | GeneralSecurityException | RuntimeException e) {
             if (own != null) {
                 own.close();
@@ -113,6 +137,7 @@ final class Connection implements AutoCloseable {
     /** Fails all open calls. Running tasks are left to finish. */
     @Override
     public void close() {
+        backoffResets.cancel(false);
         channel.shutdownNow();
         if (own != null) {
             settings.tasks().execute(() -> endAfterChannel(own));
