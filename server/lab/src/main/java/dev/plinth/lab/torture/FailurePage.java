@@ -1,5 +1,7 @@
 package dev.plinth.lab.torture;
 
+import dev.plinth.lab.torture.availability.Availability;
+import dev.plinth.lab.torture.availability.Outages;
 import dev.plinth.lab.torture.faults.FaultLog.Disturbance;
 import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.lab.torture.history.Violation;
@@ -41,6 +43,7 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
                 result.operations().stream().mapToLong(Operation::end).max().orElse(BEFORE_NANOS);
         body.append(new Timeline(0, end).members(members, result.disturbances()).svg());
         faults(body);
+        availability(body);
         body.append("<h2>Violations</h2>\n");
         List<Violation> first = result.violations().first();
         for (int i = 0; i < first.size(); i++) {
@@ -71,6 +74,25 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
                             HtmlPage.escape(each.what())));
         }
         body.append("</table>\n");
+    }
+
+    private void availability(StringBuilder body) {
+        Availability availability = new Availability().add(result.probes(), result.connectivity());
+        body.append("<h2>Availability</h2>\n<p>")
+                .append(HtmlPage.escape(availability.summary()))
+                .append("</p>\n<table>\n<tr><th>")
+                .append(String.join("</th><th>", Availability.HEADINGS))
+                .append("</th></tr>\n");
+        for (List<String> row : availability.rows()) {
+            body.append("<tr><td>")
+                    .append(String.join("</td><td class=\"n\">", row))
+                    .append("</td></tr>\n");
+        }
+        body.append("</table>\n<ul>\n");
+        for (String line : Outages.describe(result.probes(), result.connectivity())) {
+            body.append("<li>").append(HtmlPage.escape(line)).append("</li>\n");
+        }
+        body.append("</ul>\n");
     }
 
     private void violation(StringBuilder body, Violation violation, boolean isDrawn) {

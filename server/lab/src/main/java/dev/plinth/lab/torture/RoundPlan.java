@@ -1,6 +1,7 @@
 package dev.plinth.lab.torture;
 
 import dev.plinth.lab.torture.cluster.MemberLimits;
+import dev.plinth.lab.torture.cluster.Slowdown;
 import dev.plinth.lab.torture.cluster.TortureCluster;
 import dev.plinth.lab.torture.faults.Fault;
 import dev.plinth.lab.torture.traffic.TrafficKind;
@@ -20,6 +21,7 @@ import java.util.random.RandomGenerator;
  * @param replicas how many of the last members are replicas
  * @param foreigners indexes of the members that run another program
  * @param smallDisk index of the member whose disk can be filled, or {@link TortureCluster#NONE}
+ * @param freezesDisks whether the disks of the other members can be frozen
  * @param isSecure whether clients and peers use TLS
  */
 record RoundPlan(
@@ -31,6 +33,7 @@ record RoundPlan(
         Set<Integer> foreigners,
         List<Fault> faults,
         int smallDisk,
+        boolean freezesDisks,
         long trafficSeed,
         boolean isSecure) {
     private static final long SEED_STEP = 0x9E3779B97F4A7C15L;
@@ -41,6 +44,22 @@ record RoundPlan(
     private static final double LONGEST_SECONDS = 30;
     private static final double KILL_SECONDS_MAX = 10;
     private static final double WITHOUT_MAJORITY_SECONDS_MAX = 4;
+
+    /** Slow links and hung disks do harm only after a while. */
+    private static final double LINGERING_SECONDS_MIN = 2;
+
+    private static final double DELAY_SECONDS_MIN = 0.02;
+
+    /**
+     * A write at a follower crosses its links four times, and must still meet a deadline of 5 s.
+     */
+    private static final double LINK_DELAY_SECONDS_MAX = 1;
+
+    /** A round trip stays well below the election timeout, so that a leader can be elected. */
+    private static final double NETWORK_DELAY_SECONDS_MAX = 0.25;
+
+    private static final double BYTES_PER_SECOND_MIN = 32 << 10;
+    private static final double BYTES_PER_SECOND_MAX = 2 << 20;
 
     /** What a plan may contain. */
     record Choices(
@@ -83,6 +102,7 @@ record RoundPlan(
                 foreigners,
                 faults(kinds, members, voters, smallDisk, length, random.split()),
                 kinds.contains(Fault.Kind.FULL_DISK) ? smallDisk : TortureCluster.NONE,
+                kinds.contains(Fault.Kind.HUNG_DISK),
                 trafficSeed,
                 choices.isSecure());
     }
@@ -124,27 +144,46 @@ record RoundPlan(
                         case FLOOD -> WITHOUT_MAJORITY_SECONDS_MAX;
                         default -> LONGEST_SECONDS;
                     };
-            double seconds = SHORTEST_SECONDS * Math.pow(longest / SHORTEST_SECONDS, share);
+            boolean lingers = kind.slowsLinks() || kind == Fault.Kind.HUNG_DISK;
+            double seconds =
+                    between(lingers ? LINGERING_SECONDS_MIN : SHORTEST_SECONDS, longest, share);
             double now = at;
             long others = ends.stream().filter(end -> end > now).count();
-            if (others + 1 > (voters - 1) / 2) {
+            if (!kind.slowsLinks() && others + 1 > (voters - 1) / 2) {
                 // The cluster loses its majority. Keep that short: it finds few bugs while it
                 // cannot write.
                 seconds = Math.min(seconds, WITHOUT_MAJORITY_SECONDS_MAX);
             }
-            ends.add(at + seconds);
+            if (!kind.slowsLinks()) {
+                ends.add(at + seconds);
+            }
             faults.add(
                     new Fault(
                             kind,
                             millis(at),
                             isLeader ? Fault.LEADER : victim,
                             millis(seconds),
-                            direction(kind, random.nextDouble())));
+                            direction(kind, random.nextDouble()),
+                            kind.slowsLinks() ? slowdown(kind, random) : Slowdown.NONE));
             // Most faults end before the next one starts; some overlap.
             double gap = 4 * random.nextDouble();
             at += random.nextDouble() < QUICK_SHARE ? gap / 4 : seconds + gap;
         }
         return faults;
+    }
+
+    /** Interpolates on a logarithmic scale, so that small values are as common as large ones. */
+    private static double between(double least, double most, double share) {
+        return least * Math.pow(most / least, share);
+    }
+
+    private static Slowdown slowdown(Fault.Kind kind, RandomGenerator random) {
+        double delayMax =
+                kind == Fault.Kind.SLOW_LINK ? LINK_DELAY_SECONDS_MAX : NETWORK_DELAY_SECONDS_MAX;
+        return new Slowdown(
+                millis(between(DELAY_SECONDS_MIN, delayMax, random.nextDouble())),
+                Math.round(
+                        between(BYTES_PER_SECOND_MIN, BYTES_PER_SECOND_MAX, random.nextDouble())));
     }
 
     private static Fault.Direction direction(Fault.Kind kind, double share) {

@@ -26,6 +26,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.SplittableRandom;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -41,7 +43,7 @@ final class StoreRun implements AutoCloseable {
      */
     private static final Duration PATIENT_LIMIT = Duration.ofSeconds(20);
 
-    /** A client may take two minutes to reconnect to a server that was down for long. */
+    /** How long a member may take to recover on a busy machine. */
     static final Duration QUIET_LIMIT = Duration.ofMinutes(3);
 
     private static final long AFTER_FAILURE_MILLIS = 20;
@@ -51,6 +53,7 @@ final class StoreRun implements AutoCloseable {
      *
      * @param clock nanoseconds since the start of the round
      * @param callers counts them, so that no two stores get the same value
+     * @param rate steps per second of all clients of a store together; 0 for no limit
      * @param onBug gets a failure of this program
      */
     record Shared(
@@ -58,6 +61,7 @@ final class StoreRun implements AutoCloseable {
             FaultLog disturbances,
             LongSupplier clock,
             AtomicInteger callers,
+            int rate,
             Consumer<RuntimeException> onBug) {}
 
     /**
@@ -81,7 +85,10 @@ final class StoreRun implements AutoCloseable {
     private final List<Thread> threads = new ArrayList<>();
     private final Traffic traffic;
     private final Traffic leases;
-    private volatile boolean isStopping;
+    private final CountDownLatch stopped = new CountDownLatch(1);
+
+    /** The mean pause of a client before each step. */
+    private long pauseNanos;
 
     StoreRun(
             List<StoreAccess> members,
@@ -119,6 +126,12 @@ final class StoreRun implements AutoCloseable {
 
     /** Starts the watchers and the clients. Returns the number of clients. */
     int start(Crowd crowd) {
+        if (shared.rate() > 0) {
+            int roaming = members.size() > 1 ? crowd.roamers() + crowd.handovers() : 0;
+            pauseNanos =
+                    TimeUnit.SECONDS.toNanos(crowd.steady() + members.size() + roaming)
+                            / shared.rate();
+        }
         for (StoreAccess member : members) {
             historians.add(new ChangeWatcher(member, log, violations, clock));
         }
@@ -176,7 +189,9 @@ final class StoreRun implements AutoCloseable {
 
     private void call(RecordingClient caller, Traffic traffic) {
         try {
-            while (!isStopping) {
+            while (!stopped.await(
+                    pauseNanos == 0 ? 0 : caller.random().nextLong(2 * pauseNanos),
+                    TimeUnit.NANOSECONDS)) {
                 if (!traffic.step(caller)) {
                     Thread.sleep(AFTER_FAILURE_MILLIS);
                 }
@@ -194,7 +209,7 @@ final class StoreRun implements AutoCloseable {
 
     /** The clients make no further call. */
     void stop() {
-        isStopping = true;
+        stopped.countDown();
     }
 
     /** Waits for the last calls, and until all members serve. Returns false if one does not. */
@@ -305,7 +320,7 @@ final class StoreRun implements AutoCloseable {
 
     @Override
     public void close() {
-        isStopping = true;
+        stop();
         traffic.close();
         historians.forEach(ChangeWatcher::close);
         clients.forEach(PlinthClient::close);

@@ -1,5 +1,7 @@
 package dev.plinth.lab.torture;
 
+import dev.plinth.lab.torture.availability.Availability;
+import dev.plinth.lab.torture.availability.Outages;
 import dev.plinth.lab.torture.cluster.MemberProgram;
 import dev.plinth.lab.torture.cluster.ProcessGuardian;
 import dev.plinth.lab.torture.faults.Fault;
@@ -33,6 +35,7 @@ final class TortureCampaign {
 
     private final Settings settings;
     private final ShutdownCleanup interruption;
+    private final Availability availability = new Availability();
     private long calls;
     private long withoutResponse;
     private long faults;
@@ -43,6 +46,7 @@ final class TortureCampaign {
      * What the user asked for.
      *
      * @param firstRound 1, or the number of a round to repeat
+     * @param rounds how many to run, however long that takes; 0 to run until the time is up
      * @param roundTime how long clients make calls in each round; zero to divide the duration
      * @param foreign other programs that run some of the members; may be empty
      * @param keepGoing whether to continue after a broken promise
@@ -51,6 +55,7 @@ final class TortureCampaign {
     record Settings(
             long seed,
             int firstRound,
+            int rounds,
             Duration duration,
             Duration roundTime,
             RoundPlan.Choices choices,
@@ -66,6 +71,7 @@ final class TortureCampaign {
             return new Settings(
                     seed,
                     firstRound,
+                    rounds,
                     duration,
                     roundTime,
                     new RoundPlan.Choices(
@@ -110,7 +116,11 @@ final class TortureCampaign {
                 }
             }
             number++;
-        } while (end - System.nanoTime() > OVERHEAD.plus(ROUND_MIN).toNanos());
+        } while (settings.rounds() > 0
+                ? rounds < settings.rounds()
+                : end - System.nanoTime() > OVERHEAD.plus(ROUND_MIN).toNanos());
+        say(availability.summary());
+        availability.table().forEach(this::say);
         say(
                 String.format(
                         Locale.ROOT,
@@ -130,6 +140,9 @@ final class TortureCampaign {
     private Duration roundLength(long nanosLeft) {
         if (settings.roundTime().isPositive()) {
             return settings.roundTime();
+        }
+        if (settings.rounds() > 0) {
+            return ROUND_MAX;
         }
         int shapesLeft = Math.max(1, settings.choices().shapes().size() - rounds);
         Duration length =
@@ -209,9 +222,15 @@ final class TortureCampaign {
         withoutResponse +=
                 result.operations().stream().filter(each -> each.outcome() != Outcome.DONE).count();
         faults += result.disturbances().size();
+        availability.add(result.probes(), result.connectivity());
     }
 
     private void report(TortureRound.Result result, Duration length) throws IOException {
+        Outages.describe(result.probes(), result.connectivity())
+                .forEach(line -> say("          " + line));
+        say(
+                "          "
+                        + new Availability().add(result.probes(), result.connectivity()).summary());
         int count = result.violations().count();
         say(
                 String.format(

@@ -2,6 +2,9 @@ package dev.plinth.lab.torture;
 
 import dev.plinth.client.CallOptions;
 import dev.plinth.client.PlinthClient;
+import dev.plinth.lab.torture.availability.Connectivity;
+import dev.plinth.lab.torture.availability.Probe;
+import dev.plinth.lab.torture.availability.Prober;
 import dev.plinth.lab.torture.cluster.ActiveKeyspace;
 import dev.plinth.lab.torture.cluster.BackupFolder;
 import dev.plinth.lab.torture.cluster.MemberProgram;
@@ -51,6 +54,9 @@ final class TortureRound {
 
     private static final long SAMPLE_MILLIS = 500;
 
+    /** Reading the metrics more often would cost more CPU time than a light load does. */
+    private static final long PACED_SAMPLE_MILLIS = 10_000;
+
     private final RoundPlan plan;
     private final Features features;
     private final Path folder;
@@ -65,6 +71,8 @@ final class TortureRound {
 
     private final List<StoreRun.Verdict> verdicts = new ArrayList<>();
     private final SplittableRandom random;
+    private List<String> voters = List.of();
+    private List<Probe> probes = List.of();
     private volatile long start = System.nanoTime();
     private volatile boolean isStopping;
 
@@ -85,7 +93,9 @@ final class TortureRound {
             List<FaultLog.Disturbance> disturbances,
             Violations violations,
             int lateWrites,
-            long latestNanos) {}
+            long latestNanos,
+            List<Probe> probes,
+            Connectivity connectivity) {}
 
     /**
      * What the user has turned on.
@@ -94,13 +104,15 @@ final class TortureRound {
      * @param keyspaces null for none
      * @param delayMax of a link between members; zero for even links and disks
      * @param limitsDisks whether disks are uneven too
+     * @param rate steps per second of all clients of a store together; 0 for no limit
      */
     record Features(
             boolean hasAutopilot,
             @Nullable String backupTool,
             @Nullable Keyspaces keyspaces,
             Duration delayMax,
-            boolean limitsDisks) {}
+            boolean limitsDisks,
+            int rate) {}
 
     /**
      * The keyspaces that last for a round, and get traffic like the main store.
@@ -146,10 +158,12 @@ final class TortureRound {
                         plan.limits(),
                         upkeep,
                         plan.smallDisk(),
+                        plan.freezesDisks(),
                         plan.isSecure(),
                         features.limitsDisks() && programs.size() > 1,
                         guardian,
                         this::died)) {
+            voters = cluster.voters().stream().map(TortureMember::name).toList();
             if (wanted == null) {
                 var _ = run(cluster, null, List.of());
             } else {
@@ -195,12 +209,14 @@ final class TortureRound {
                         disturbances,
                         this::now,
                         new AtomicInteger(),
+                        features.rate(),
                         e -> failure = e);
         List<StoreAccess> ways = cluster.members().stream().map(TortureMember::main).toList();
         StoreRun main = new StoreRun(ways, plan.shape(), shared, violations, random);
         stores.add(main);
         boolean hasRecovered;
-        try (BackupCheck backup = backupCheck(main.stage(), cluster.upkeep())) {
+        try (BackupCheck backup = backupCheck(main.stage(), cluster.upkeep());
+                Prober prober = new Prober(cluster.voters(), this::now, shared.onBug())) {
             int clients = Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * ways.size());
             watchMemory(
                     cluster,
@@ -209,12 +225,16 @@ final class TortureRound {
             if (keyspaces != null) {
                 startKeyspaces(keyspaces, lasting, shared);
             }
-            disturb(cluster, lasting);
+            // Starting the clients can take seconds, which must not shift the schedule.
+            long begin = now();
+            prober.start(begin, begin + length.toNanos());
+            disturb(cluster, lasting, begin);
             isStopping = true;
             stores.forEach(StoreRun::stop);
             if (keyspaces != null) {
                 keyspaces.stop();
             }
+            probes = prober.finish();
             hasRecovered = settle(cluster, keyspaces);
             if (hasRecovered) {
                 checkUpkeep(main.stage(), backup);
@@ -262,9 +282,14 @@ final class TortureRound {
         keyspaces.start(wanted.launcher(), guardian, random.split(), shared.onBug());
     }
 
-    /** Injects the faults, and returns when the round's time is up and all are undone. */
-    private void disturb(TortureCluster cluster, List<ActiveKeyspace> keyspaces)
+    /**
+     * Injects the faults, and returns when the round's time is up and all are undone.
+     *
+     * @param begin when the schedule starts, on the round's clock
+     */
+    private void disturb(TortureCluster cluster, List<ActiveKeyspace> keyspaces, long begin)
             throws IOException, InterruptedException {
+        long end = begin + length.toNanos();
         List<Housekeeper> housekeepers =
                 stores.stream()
                         .map(each -> each.startHousekeeper(!features.hasAutopilot()))
@@ -272,15 +297,9 @@ final class TortureRound {
         try (Unevenness _ = new Unevenness(cluster, features.delayMax(), random.split())) {
             FaultRunner faults =
                     new FaultRunner(
-                            cluster,
-                            keyspaces,
-                            disturbances,
-                            violations,
-                            this::now,
-                            progress,
-                            length.toNanos());
-            faults.run(plan.faults());
-            long left = length.toNanos() - now();
+                            cluster, keyspaces, disturbances, violations, this::now, progress, end);
+            faults.run(plan.faults(), begin);
+            long left = end - now();
             if (left > 0) {
                 Thread.sleep(Duration.ofNanos(left));
             }
@@ -334,7 +353,7 @@ final class TortureRound {
     private void watchMemory(TortureMember member, MemoryCheck check) {
         try {
             while (!isStopping) {
-                Thread.sleep(SAMPLE_MILLIS);
+                Thread.sleep(features.rate() > 0 ? PACED_SAMPLE_MILLIS : SAMPLE_MILLIS);
                 try {
                     check.sample(member.metrics());
                 } catch (IOException _) {
@@ -389,6 +408,8 @@ final class TortureRound {
                 disturbances.all(),
                 violations,
                 verdicts.stream().mapToInt(StoreRun.Verdict::lateWrites).sum(),
-                verdicts.stream().mapToLong(StoreRun.Verdict::latestNanos).max().orElse(0));
+                verdicts.stream().mapToLong(StoreRun.Verdict::latestNanos).max().orElse(0),
+                probes,
+                new Connectivity(voters, disturbances.all()));
     }
 }

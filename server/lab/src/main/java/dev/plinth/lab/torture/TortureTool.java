@@ -1,5 +1,6 @@
 package dev.plinth.lab.torture;
 
+import dev.plinth.lab.torture.cluster.FreezableDisk;
 import dev.plinth.lab.torture.cluster.MemberProgram;
 import dev.plinth.lab.torture.cluster.ProcessGuardian;
 import dev.plinth.lab.torture.cluster.SmallDisk;
@@ -32,6 +33,8 @@ public final class TortureTool {
     /** Exit code if a member broke one of etcd's promises, such as that no write is lost. */
     private static final int BROKEN = 2;
 
+    private static final int COUNT_MAX = 1_000_000;
+
     private final Console console;
     private final Map<String, String> environment;
 
@@ -61,6 +64,10 @@ public final class TortureTool {
                                 0,
                                 "Choose the same faults as an earlier run; 0 is a new seed"),
                         Flag.number("round", 1, "Begin with this round of the seed"),
+                        Flag.number(
+                                "rounds",
+                                0,
+                                "Run this many rounds of --round-time, or of a minute, and ignore --duration"),
                         Flag.duration(
                                 "round-time",
                                 "0s",
@@ -75,6 +82,10 @@ public final class TortureTool {
                                 0,
                                 "Keyspaces that get traffic too, while others come and go; adds the fault damage"),
                         Flag.texts("traffic", words(TrafficKind.values()), "Kinds of traffic"),
+                        Flag.number(
+                                "rate",
+                                0,
+                                "Most steps of traffic per second and store, each of one or a few calls; 0 is no limit"),
                         Flag.texts("faults", words(Fault.Kind.values()), "Kinds of faults"),
                         Flag.text(
                                 "program",
@@ -115,7 +126,7 @@ public final class TortureTool {
         console.println("seed " + settings.seed());
         boolean isGood;
         try (ProcessGuardian guardian = new ProcessGuardian()) {
-            settings = withoutUnsupported(settings, guardian);
+            settings = withoutUnsupported(settings);
             isGood =
                     new TortureCampaign(settings, new ShutdownCleanup(guardian, console))
                             .run(guardian);
@@ -143,6 +154,7 @@ public final class TortureTool {
         return new TortureCampaign.Settings(
                 seed != 0 ? seed : new SecureRandom().nextInt(1, Integer.MAX_VALUE),
                 Math.toIntExact(flags.number("round")),
+                count(flags, "rounds"),
                 Duration.ofNanos(flags.nanos("duration")),
                 Duration.ofNanos(flags.nanos("round-time")),
                 new RoundPlan.Choices(
@@ -178,7 +190,16 @@ public final class TortureTool {
                 hasBackup ? launcher() : null,
                 keyspaces(flags),
                 delayMax,
-                delayMax.isPositive() && canLimitDisks(folder));
+                delayMax.isPositive() && canLimitDisks(folder),
+                count(flags, "rate"));
+    }
+
+    private static int count(ParsedFlags flags, String name) throws ToolFailure {
+        long count = flags.number(name);
+        if (count < 0 || count > COUNT_MAX) {
+            throw ToolFailure.error("--" + name + " takes a number from 0 to " + COUNT_MAX);
+        }
+        return (int) count;
     }
 
     private TortureRound.@Nullable Keyspaces keyspaces(ParsedFlags flags) throws ToolFailure {
@@ -205,22 +226,38 @@ public final class TortureTool {
         }
     }
 
-    /** Skips full disks if this machine cannot provide a small one. */
-    private TortureCampaign.Settings withoutUnsupported(
-            TortureCampaign.Settings settings, ProcessGuardian guardian) {
-        if (!settings.choices().faults().contains(Fault.Kind.FULL_DISK)) {
-            return settings;
+    /** Skips the faults whose disks this machine cannot provide. */
+    private TortureCampaign.Settings withoutUnsupported(TortureCampaign.Settings settings)
+            throws IOException {
+        TortureCampaign.Settings supported = settings;
+        for (Fault.Kind kind : List.of(Fault.Kind.FULL_DISK, Fault.Kind.HUNG_DISK)) {
+            if (settings.choices().faults().contains(kind) && !hasDisk(kind, settings.folder())) {
+                supported = supported.without(kind);
+            }
         }
-        Path folder = settings.folder().resolve("small-disk");
+        return supported;
+    }
+
+    private boolean hasDisk(Fault.Kind kind, Path folder) throws IOException {
+        boolean isSmall = kind == Fault.Kind.FULL_DISK;
+        Path trial = Files.createTempDirectory(folder, "trial-");
         try {
-            new SmallDisk(folder, 0, guardian).close();
-            Folders.delete(folder);
-            return settings;
+            if (isSmall) {
+                new SmallDisk(trial.resolve("disk"), 0).close();
+            } else {
+                new FreezableDisk(trial.resolve("disk")).close();
+            }
+            return true;
         } catch (IOException e) {
             console.println(
-                    "skipping full-disk because this machine cannot provide a small disk: "
-                            + e.getMessage());
-            return settings.without(Fault.Kind.FULL_DISK);
+                    "skipping %s because this machine cannot provide %s: %s"
+                            .formatted(
+                                    kind.word(),
+                                    isSmall ? "a small disk" : "a disk that hangs",
+                                    e.getMessage()));
+            return false;
+        } finally {
+            Folders.delete(trial);
         }
     }
 
@@ -234,7 +271,7 @@ public final class TortureTool {
                 text.append(value.contains(" ") ? "'" + value + "'" : value);
             }
         }
-        for (String name : List.of("replicas", "keyspaces")) {
+        for (String name : List.of("replicas", "keyspaces", "rate")) {
             text.append(flags.isGiven(name) ? " --" + name + " " + flags.number(name) : "");
         }
         if (flags.isGiven("max-delay")) {

@@ -1,7 +1,9 @@
 package dev.plinth.lab.torture;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import dev.plinth.lab.torture.cluster.Patience;
 import dev.plinth.walio.peers.Launcher;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -11,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -106,6 +109,74 @@ class TortureIT {
         } finally {
             process.destroyForcibly();
         }
+    }
+
+    @Test
+    @Timeout(value = LIMIT_SECONDS, unit = TimeUnit.SECONDS)
+    void reportsTheShareOfCallsServedOnSlowLinks() throws IOException, InterruptedException {
+        Process process =
+                start(
+                        "--seed=169",
+                        "--rounds=1",
+                        "--round-time=6s",
+                        "--rate=20",
+                        "--members=3",
+                        "--traffic=counters",
+                        "--faults=slow-link,slow-network");
+        try {
+            String output = output(process);
+            assertThat(process.waitFor()).as(output).isZero();
+            // Six kinds of calls go to three members once a second, however they fare.
+            assertThat(output)
+                    .contains(" KiB/s)", " of 108 calls (0 more did not count)", "around slow-")
+                    .containsPattern("(?m)^  all +108 +\\d+ +[1-9]");
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    /** A member that waits for a frozen disk cannot even be killed, so the disk must thaw. */
+    @Test
+    @Timeout(value = LIMIT_SECONDS, unit = TimeUnit.SECONDS)
+    void aHungDiskThawsIfTheCommandIsKilled() throws IOException, InterruptedException {
+        Process process =
+                start(
+                        "--seed=169",
+                        "--rate=20",
+                        "--members=3",
+                        "--traffic=counters",
+                        "--faults=hung-disk");
+        try (BufferedReader lines = process.inputReader(StandardCharsets.UTF_8)) {
+            String line;
+            do {
+                line = Objects.requireNonNull(lines.readLine(), "the command has ended");
+                assumeFalse(line.startsWith("skipping hung-disk"), line);
+            } while (!line.contains("hung-disk: m"));
+            List<ProcessHandle> members = members();
+            assertThat(members).hasSize(3);
+            assertThat(Patience.await(() -> waitsForFrozenDisk(members) ? null : "no write hangs"))
+                    .isNull();
+            process.destroyForcibly();
+            for (ProcessHandle member : members) {
+                member.onExit().join();
+            }
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    private static boolean waitsForFrozenDisk(List<ProcessHandle> members) throws IOException {
+        for (ProcessHandle member : members) {
+            try (Stream<Path> threads = Files.list(Path.of("/proc/" + member.pid() + "/task"))) {
+                for (Path thread : threads.toList()) {
+                    // Linux lets writers wait for a thaw on a lock of this kind.
+                    if (Files.readString(thread.resolve("wchan")).startsWith("percpu_rwsem")) {
+                        return true;
+                    }
+                }
+            }
+        }
+        return false;
     }
 
     @Test

@@ -1,9 +1,12 @@
 package dev.plinth.lab.torture.cluster;
 
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Which members can reach each other, and how fast. Data sent over a cut link waits in the
@@ -13,8 +16,15 @@ import java.util.Set;
 public final class PeerLinks {
     private record Link(String from, String to) {}
 
+    private record Slow(Set<String> members, Slowdown slowdown) {}
+
     private final Set<Link> cut = new HashSet<>();
     private final Map<Link, Long> delays = new HashMap<>();
+    private final List<Slow> slow = new ArrayList<>();
+
+    /** When a link with a limited rate has carried all that it was given. */
+    private final Map<Link, Long> busyUntil = new HashMap<>();
+
     private final Map<String, String> nameOfId = new HashMap<>();
 
     /**
@@ -44,9 +54,50 @@ public final class PeerLinks {
         delays.put(new Link(from, to), nanos);
     }
 
+    /** Slows all links from and to these members. Where several apply, the worst one counts. */
+    public synchronized void slowDown(Set<String> members, Slowdown slowdown) {
+        slow.add(new Slow(members, slowdown));
+    }
+
+    /** Undoes one call of {@link #slowDown}. */
+    public synchronized void speedUp(Set<String> members, Slowdown slowdown) {
+        slow.remove(new Slow(members, slowdown));
+    }
+
+    private Slowdown slowdown(Link link) {
+        Slowdown worst = Slowdown.NONE;
+        for (Slow each : slow) {
+            if (each.members.contains(link.from) || each.members.contains(link.to)) {
+                worst = worst.worst(each.slowdown);
+            }
+        }
+        return worst;
+    }
+
+    /** Whether a link's rate is limited. The parameters are those of {@link #awaitOpen}. */
+    synchronized boolean isLimited(String fromId, String to, boolean isBack) {
+        return !slowdown(link(fromId, to, isBack)).equals(Slowdown.NONE);
+    }
+
+    /**
+     * Queues bytes on a link, behind those of its other connections.
+     *
+     * @param now in nanoseconds
+     * @return the nanoseconds until the link has carried them
+     */
+    synchronized long reserve(String fromId, String to, boolean isBack, int bytes, long now) {
+        Link link = link(fromId, to, isBack);
+        long wait =
+                Math.max(0, busyUntil.getOrDefault(link, now) - now)
+                        + TimeUnit.SECONDS.toNanos(bytes) / slowdown(link).bytesPerSecond();
+        busyUntil.put(link, now + wait);
+        return wait;
+    }
+
     /** The delay of a link. The parameters are those of {@link #awaitOpen}. */
     synchronized long delayNanos(String fromId, String to, boolean isBack) {
-        return delays.getOrDefault(link(fromId, to, isBack), 0L);
+        Link link = link(fromId, to, isBack);
+        return delays.getOrDefault(link, 0L) + slowdown(link).delay().toNanos();
     }
 
     private Link link(String fromId, String to, boolean isBack) {

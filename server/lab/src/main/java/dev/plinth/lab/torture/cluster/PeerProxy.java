@@ -25,6 +25,12 @@ import org.jspecify.annotations.Nullable;
 final class PeerProxy implements AutoCloseable {
     private static final int BUFFER_BYTES = 64 << 10;
     private static final int HEAD_BYTES_MAX = 16 << 10;
+
+    /**
+     * A link with a limited rate carries this much at a time, so that its connections take turns.
+     */
+    private static final int PACKET_BYTES = 4 << 10;
+
     private static final Pattern SENDER =
             Pattern.compile("(?i)\r\nX-Server-From: *([0-9a-f]+) *\r\n");
 
@@ -145,7 +151,7 @@ final class PeerProxy implements AutoCloseable {
             connection.server.connect(
                     new InetSocketAddress(InetAddress.getLoopbackAddress(), targetPort));
             Socket server = tls == null ? connection.server : tls.secure(connection.server, false);
-            server.getOutputStream().write(head);
+            write(connection, server.getOutputStream(), head, false);
             var _ = Thread.ofVirtual().start(() -> pump(connection, server, peer, true));
             pump(connection, peer, server, false);
         } catch (IOException _) {
@@ -184,7 +190,7 @@ final class PeerProxy implements AutoCloseable {
             OutputStream out = to.getOutputStream();
             for (byte[] bytes = line.take(); bytes.length > 0; bytes = line.take()) {
                 network.awaitOpen(connection.sender, member, isBack);
-                out.write(bytes);
+                write(connection, out, bytes, isBack);
             }
         } catch (IOException _) {
             // One side disconnected, so close both.
@@ -193,6 +199,23 @@ final class PeerProxy implements AutoCloseable {
         }
         connection.end(false);
         reader.interrupt();
+    }
+
+    /** Writes no faster than the link's rate. */
+    private void write(Connection connection, OutputStream out, byte[] bytes, boolean isBack)
+            throws IOException, InterruptedException {
+        int sent = 0;
+        while (sent < bytes.length) {
+            int count = bytes.length - sent;
+            if (network.isLimited(connection.sender, member, isBack)) {
+                count = Math.min(count, PACKET_BYTES);
+                TimeUnit.NANOSECONDS.sleep(
+                        network.reserve(
+                                connection.sender, member, isBack, count, System.nanoTime()));
+            }
+            out.write(bytes, sent, count);
+            sent += count;
+        }
     }
 
     private void read(Connection connection, Socket from, DelayLine line, boolean isBack) {

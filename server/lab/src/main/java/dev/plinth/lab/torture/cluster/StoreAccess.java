@@ -60,7 +60,7 @@ public final class StoreAccess implements AutoCloseable {
     public boolean awaitServing(Duration most) throws InterruptedException {
         long limit = System.nanoTime() + most.toNanos();
         while (true) {
-            // A client that has failed for long waits up to two minutes before it reconnects.
+            // A client that has failed waits for some seconds before it reconnects.
             PlinthClient fresh = newClient();
             try {
                 var _ =

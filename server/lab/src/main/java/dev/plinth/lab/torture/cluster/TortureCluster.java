@@ -31,7 +31,7 @@ public final class TortureCluster implements AutoCloseable {
     private final PeerLinks network = new PeerLinks();
     private final List<TortureMember> members = new ArrayList<>();
     private final List<PeerProxy> proxies = new ArrayList<>();
-    private final @Nullable SmallDisk disk;
+    private final List<PrivateMount> disks = new ArrayList<>();
     private final FreePorts ports;
     private final List<String> flags;
     private final Upkeep upkeep;
@@ -48,6 +48,7 @@ public final class TortureCluster implements AutoCloseable {
      * @param replicaCount how many of the last members are replicas
      * @param keyspaces how many busy ones it will have
      * @param smallDisk index of the member whose disk can be filled, or {@link #NONE}
+     * @param freezesDisks whether the disks of the other members can be frozen
      * @param isSecure whether clients and peers use TLS
      * @param limitsDisks whether {@link TortureMember#limitDiskWrites} shall work
      * @param onDeath receives the member that exited on its own, and the end of its log
@@ -60,6 +61,7 @@ public final class TortureCluster implements AutoCloseable {
             MemberLimits limits,
             Upkeep upkeep,
             int smallDisk,
+            boolean freezesDisks,
             boolean isSecure,
             boolean limitsDisks,
             ProcessGuardian guardian,
@@ -77,26 +79,32 @@ public final class TortureCluster implements AutoCloseable {
                         .toList();
         ClusterTls tls =
                 isSecure ? new ClusterTls(folder, hosts.stream().distinct().toList()) : null;
-        disk =
-                smallDisk == NONE
-                        ? null
-                        : new SmallDisk(folder.resolve("small-disk"), keyspaces, guardian);
         ports = FreePorts.reserve(programs.size() * PORTS_PER_MEMBER);
-        for (int i = 0; i < programs.size(); i++) {
-            int index = i;
-            members.add(
-                    new TortureMember(
-                            "m" + (i + 1),
-                            folder,
-                            hosts.get(i),
-                            ports.get(i * PORTS_PER_MEMBER),
-                            programs.get(i),
-                            guardian,
-                            i == smallDisk ? disk : null,
-                            tls,
-                            log -> onDeath.accept(members.get(index), log)));
-        }
         try {
+            for (int i = 0; i < programs.size(); i++) {
+                int index = i;
+                String name = "m" + (i + 1);
+                PrivateMount disk = null;
+                if (i == smallDisk) {
+                    disk = new SmallDisk(folder.resolve("small-disk"), keyspaces);
+                } else if (freezesDisks) {
+                    disk = new FreezableDisk(folder.resolve(name + "-disk"));
+                }
+                if (disk != null) {
+                    disks.add(disk);
+                }
+                members.add(
+                        new TortureMember(
+                                name,
+                                folder,
+                                hosts.get(i),
+                                ports.get(i * PORTS_PER_MEMBER),
+                                programs.get(i),
+                                guardian,
+                                disk,
+                                tls,
+                                log -> onDeath.accept(members.get(index), log)));
+            }
             for (TortureMember member : members) {
                 proxies.add(
                         new PeerProxy(
@@ -111,7 +119,7 @@ public final class TortureCluster implements AutoCloseable {
                     member.prepareDiskLimit(folder);
                 }
             }
-            List<TortureMember> voters = members.subList(0, voterCount);
+            List<TortureMember> voters = voters();
             for (TortureMember member : voters) {
                 member.start(voters, "new", flags(member));
             }
@@ -182,6 +190,10 @@ public final class TortureCluster implements AutoCloseable {
 
     public List<TortureMember> members() {
         return members;
+    }
+
+    public List<TortureMember> voters() {
+        return members.subList(0, voterCount);
     }
 
     /** The members without a vote. */
@@ -360,13 +372,12 @@ public final class TortureCluster implements AutoCloseable {
     @Override
     public void close() {
         network.healAll();
+        // This thaws them. A process that waits for a frozen disk cannot be killed.
+        disks.forEach(PrivateMount::close);
         for (TortureMember member : members) {
             member.close();
         }
         proxies.forEach(PeerProxy::close);
         ports.close();
-        if (disk != null) {
-            disk.close();
-        }
     }
 }

@@ -9,6 +9,7 @@ import dev.plinth.lab.conditions.ResourceLimits;
 import dev.plinth.tools.cluster.Folders;
 import dev.plinth.tools.cluster.MemberProcess;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -49,7 +50,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     private final MemberProgram program;
     private final ProcessGuardian guardian;
     private final Consumer<String> onDeath;
-    private final @Nullable SmallDisk disk;
+    private final @Nullable PrivateMount disk;
     private final @Nullable ClusterTls tls;
 
     /** Null if the speed of the disk cannot be changed. */
@@ -83,7 +84,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             int firstPort,
             MemberProgram program,
             ProcessGuardian guardian,
-            @Nullable SmallDisk disk,
+            @Nullable PrivateMount disk,
             @Nullable ClusterTls tls,
             Consumer<String> onDeath) {
         super(
@@ -165,6 +166,11 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         return clientPort() + 3;
     }
 
+    /** The URL of the health check, without TLS. */
+    public URI healthUrl() {
+        return URI.create("http://127.0.0.1:" + metricsPort() + "/health");
+    }
+
     @Override
     public String peerUrl() {
         return url(peerPort());
@@ -193,7 +199,11 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
 
     /** Makes {@link #limitDiskWrites} work from the next start on. */
     void prepareDiskLimit(Path folder) throws IOException {
-        diskLimit = newDiskLimit(folder);
+        diskLimit =
+                newDiskLimit(
+                        disk instanceof FreezableDisk
+                                ? disk.seenFromOutside(disk.folder())
+                                : folder);
     }
 
     /**
@@ -289,14 +299,31 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             isDiskFull = true;
             hasMetFullDisk = true;
         }
-        if (disk != null) {
-            disk.fill();
+        if (disk instanceof SmallDisk small) {
+            small.fill();
         }
     }
 
     public void emptyDisk() throws IOException {
-        if (disk != null) {
-            disk.empty();
+        if (disk instanceof SmallDisk small) {
+            small.empty();
+        }
+    }
+
+    public boolean canFreezeDisk() {
+        return disk instanceof FreezableDisk;
+    }
+
+    /** Makes all writes to the member's disk hang, if it {@link #canFreezeDisk can}. */
+    public void freezeDisk() throws IOException {
+        if (disk instanceof FreezableDisk freezable) {
+            freezable.freeze();
+        }
+    }
+
+    public void thawDisk() throws IOException {
+        if (disk instanceof FreezableDisk freezable) {
+            freezable.thaw();
         }
     }
 

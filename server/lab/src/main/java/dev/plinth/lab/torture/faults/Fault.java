@@ -1,17 +1,25 @@
 package dev.plinth.lab.torture.faults;
 
+import dev.plinth.lab.torture.cluster.Slowdown;
 import java.time.Duration;
 import java.util.Locale;
 
 /**
  * A planned fault.
  *
- * @param at time after the first call of the round
+ * @param at time after the clients of the round have started
  * @param victim index of the member; {@link #LEADER} for whoever leads at that time
  * @param length how long it lasts
  * @param direction of a partition or a reset
+ * @param slowdown of slow links
  */
-public record Fault(Kind kind, Duration at, int victim, Duration length, Direction direction) {
+public record Fault(
+        Kind kind,
+        Duration at,
+        int victim,
+        Duration length,
+        Direction direction,
+        Slowdown slowdown) {
     public static final int LEADER = -1;
 
     /**
@@ -46,7 +54,13 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, Directi
         /** Let the target of the backup fail for a while. It hits no member. */
         BACKUP_OUTAGE("backup-outage", 1),
         /** Kill the process, ruin its files of one keyspace, restart it and have them repaired. */
-        DAMAGE("damage", 3);
+        DAMAGE("damage", 3),
+        /** Delay the member's links and limit their rate, for a while. */
+        SLOW_LINK("slow-link", 2),
+        /** Delay all links and limit their rate, for a while. */
+        SLOW_NETWORK("slow-network", 2),
+        /** Freeze the file system that holds the data, so that all writes hang for a while. */
+        HUNG_DISK("hung-disk", 2);
 
         private final String word;
         private final int membersMin;
@@ -69,17 +83,28 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, Directi
         public boolean losesData() {
             return this == REPLACE || this == DAMAGE;
         }
+
+        public boolean slowsLinks() {
+            return this == SLOW_LINK || this == SLOW_NETWORK;
+        }
+
+        /** Whether the victim may be unable to serve or to vote while the fault lasts. */
+        public boolean disablesVictim() {
+            return this != BACKUP_OUTAGE && !slowsLinks();
+        }
     }
 
     /** Describes the fault for people. {@code victimName} is the member that it hit. */
     String describe(String victimName) {
         String name =
-                kind == Kind.ROLLING_RESTART || kind == Kind.BACKUP_OUTAGE
+                kind == Kind.ROLLING_RESTART
+                                || kind == Kind.BACKUP_OUTAGE
+                                || kind == Kind.SLOW_NETWORK
                         ? "all members"
                         : victimName;
         String side =
                 switch (direction) {
-                    case BOTH -> "";
+                    case BOTH -> kind.slowsLinks() ? " (" + slowdown + ")" : "";
                     case INCOMING ->
                             kind == Kind.RESET
                                     ? " (incoming connections)"
@@ -88,7 +113,16 @@ public record Fault(Kind kind, Duration at, int victim, Duration length, Directi
                 };
         return switch (kind) {
             case ROLLING_RESTART, REPLACE, DAMAGE -> "%s: %s".formatted(kind.word(), name);
-            case KILL, PAUSE, PARTITION, FULL_DISK, RESET, FLOOD, BACKUP_OUTAGE ->
+            case KILL,
+                    PAUSE,
+                    PARTITION,
+                    FULL_DISK,
+                    RESET,
+                    FLOOD,
+                    BACKUP_OUTAGE,
+                    SLOW_LINK,
+                    SLOW_NETWORK,
+                    HUNG_DISK ->
                     String.format(
                             Locale.ROOT,
                             "%s: %s for %.1f s%s",

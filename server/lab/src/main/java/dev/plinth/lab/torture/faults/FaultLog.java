@@ -9,21 +9,37 @@ public final class FaultLog {
      * A fault that happened.
      *
      * @param begin nanoseconds since the start of the round
-     * @param end on the same clock; {@link Long#MAX_VALUE} while it lasts
+     * @param lifted when the tool had undone it, for example by starting the process again; {@link
+     *     Long#MAX_VALUE} until then
+     * @param end when the tool had also stopped waiting for the member to recover; likewise
      */
-    public record Disturbance(String member, String what, Fault.Kind kind, long begin, long end) {}
+    public record Disturbance(
+            String member, String what, Fault.Kind kind, long begin, long lifted, long end) {}
 
     private final List<Disturbance> all = new ArrayList<>();
 
     /** Records the start of a fault. Returns its number for {@link #ended}. */
     synchronized int began(String member, String what, Fault.Kind kind, long time) {
-        all.add(new Disturbance(member, what, kind, time, Long.MAX_VALUE));
+        all.add(new Disturbance(member, what, kind, time, Long.MAX_VALUE, Long.MAX_VALUE));
         return all.size() - 1;
+    }
+
+    synchronized void lifted(int number, long time) {
+        Disturbance one = all.get(number);
+        all.set(number, new Disturbance(one.member, one.what, one.kind, one.begin, time, one.end));
     }
 
     synchronized void ended(int number, long time) {
         Disturbance one = all.get(number);
-        all.set(number, new Disturbance(one.member, one.what, one.kind, one.begin, time));
+        all.set(
+                number,
+                new Disturbance(
+                        one.member,
+                        one.what,
+                        one.kind,
+                        one.begin,
+                        Math.min(one.lifted, time),
+                        time));
     }
 
     /** Whether any member had a fault during this period. Clients must not notice the backup's. */

@@ -11,9 +11,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 
 /** Injects a plan's faults on schedule, each on its own thread. */
 public final class FaultRunner {
@@ -63,11 +65,13 @@ public final class FaultRunner {
      * round.
      *
      * @param faults in the order of their times
+     * @param begin the time that theirs count from
      */
-    public void run(List<Fault> faults) throws InterruptedException {
+    public void run(List<Fault> faults, long begin) throws InterruptedException {
         for (Fault fault : faults) {
-            long wait = fault.at().toNanos() - clock.getAsLong();
-            if (fault.at().toNanos() >= end) {
+            long at = begin + fault.at().toNanos();
+            long wait = at - clock.getAsLong();
+            if (at >= end) {
                 return;
             }
             if (wait > 0) {
@@ -114,14 +118,19 @@ public final class FaultRunner {
 
     private TortureMember victim(Fault fault) {
         List<TortureMember> members = cluster.members();
-        return fault.victim() == Fault.LEADER
-                ? cluster.leader().orElse(members.getFirst())
-                : members.get(fault.victim());
+        TortureMember victim =
+                fault.victim() == Fault.LEADER
+                        ? cluster.leader().orElse(members.getFirst())
+                        : members.get(fault.victim());
+        // One member may have the small disk of full-disk, which is in memory and cannot be frozen.
+        return fault.kind() == Fault.Kind.HUNG_DISK && !victim.canFreezeDisk()
+                ? members.get((members.indexOf(victim) + 1) % members.size())
+                : victim;
     }
 
     private void inject(Fault fault, TortureMember victim)
             throws IOException, InterruptedException {
-        if (fault.kind() == Fault.Kind.BACKUP_OUTAGE) {
+        if (!fault.kind().disablesVictim()) {
             // The member may have another fault meanwhile.
             injectAndLog(fault, victim);
             return;
@@ -148,19 +157,23 @@ public final class FaultRunner {
         progress.accept(String.format(Locale.ROOT, "%7.1f s  %s", begin / 1e9, what));
         int number = disturbances.began(victim.name(), what, fault.kind(), begin);
         try {
-            inject(fault.kind(), fault, victim);
+            injectAndUndo(fault, victim, () -> disturbances.lifted(number, clock.getAsLong()));
         } finally {
             disturbances.ended(number, clock.getAsLong());
         }
     }
 
-    private void inject(Fault.Kind kind, Fault fault, TortureMember victim)
+    /**
+     * @param onLifted is called between undoing the fault and waiting for the member to recover
+     */
+    private void injectAndUndo(Fault fault, TortureMember victim, Runnable onLifted)
             throws IOException, InterruptedException {
-        switch (kind) {
+        switch (fault.kind()) {
             case KILL -> {
                 victim.kill();
                 waitOut(fault);
                 victim.startAgain();
+                onLifted.run();
                 awaitServing(victim);
             }
             case PAUSE -> {
@@ -198,6 +211,7 @@ public final class FaultRunner {
                             clock.getAsLong(), "a member exits when asked to", victim + " did not");
                 }
                 victim.startAgain();
+                onLifted.run();
                 awaitServing(victim);
             }
             case FULL_DISK -> {
@@ -208,8 +222,19 @@ public final class FaultRunner {
                     victim.emptyDisk();
                     victim.startIfEnded();
                 }
+                onLifted.run();
                 awaitServing(victim);
             }
+            case HUNG_DISK -> {
+                victim.freezeDisk();
+                try {
+                    waitOut(fault);
+                } finally {
+                    victim.thawDisk();
+                }
+            }
+            case SLOW_LINK -> slowDown(fault, List.of(victim));
+            case SLOW_NETWORK -> slowDown(fault, cluster.members());
             case FLOOD -> {
                 Flood.fill(victim, () -> clock.getAsLong() < end);
                 waitOut(fault);
@@ -242,6 +267,7 @@ public final class FaultRunner {
                 try {
                     victim.kill();
                     cluster.replace(victim);
+                    onLifted.run();
                     awaitServing(victim);
                     for (ActiveKeyspace keyspace : keyspaces) {
                         String flaw = keyspace.awaitWhole();
@@ -253,6 +279,16 @@ public final class FaultRunner {
                     replaceLock.unlock();
                 }
             }
+        }
+    }
+
+    private void slowDown(Fault fault, List<TortureMember> victims) throws InterruptedException {
+        Set<String> names = victims.stream().map(TortureMember::name).collect(Collectors.toSet());
+        cluster.network().slowDown(names, fault.slowdown());
+        try {
+            waitOut(fault);
+        } finally {
+            cluster.network().speedUp(names, fault.slowdown());
         }
     }
 

@@ -97,7 +97,7 @@ public final class RecordingClient {
         moveOn();
     }
 
-    RandomGenerator random() {
+    public RandomGenerator random() {
         return random;
     }
 

@@ -13,6 +13,8 @@ import java.net.Socket;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -132,6 +134,31 @@ class PeerProxyTest {
             send(peer, " second");
             peer.shutdownOutput();
             assertThat(read(taken.getInputStream(), 100)).isEqualTo("first second");
+        }
+    }
+
+    @Test
+    void aLimitedLinkDeliversAllBytesInOrder() throws IOException {
+        network.slowDown(Set.of("m1"), new Slowdown(Duration.ZERO, 1 << 20));
+        String text = "0123456789".repeat(2_000);
+        try (Socket peer = peer();
+                Socket taken = member.accept()) {
+            send(peer, text);
+            assertThat(read(taken.getInputStream(), HEAD.length() + text.length()))
+                    .isEqualTo(HEAD + text);
+        }
+    }
+
+    @Test
+    void aLimitedLinkHoldsBytesBack() throws IOException {
+        try (Socket peer = peer();
+                Socket taken = member.accept()) {
+            assertThat(read(taken.getInputStream(), HEAD.length())).isEqualTo(HEAD);
+            network.slowDown(Set.of("m1"), new Slowdown(Duration.ZERO, 1));
+            send(peer, "slow".repeat(100));
+            taken.setSoTimeout(100);
+            assertThatThrownBy(() -> taken.getInputStream().read())
+                    .isInstanceOf(SocketTimeoutException.class);
         }
     }
 

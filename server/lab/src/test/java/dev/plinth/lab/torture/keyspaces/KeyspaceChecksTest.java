@@ -109,8 +109,8 @@ class KeyspaceChecksTest {
                 new LogCheck(
                         Instant.parse("2026-01-02T10:00:00Z"),
                         List.of(
-                                new Disturbance("m1", "", Fault.Kind.FULL_DISK, 0, end),
-                                new Disturbance("m2", "", Fault.Kind.PAUSE, 0, end)));
+                                new Disturbance("m1", "", Fault.Kind.FULL_DISK, 0, end, end),
+                                new Disturbance("m2", "", Fault.Kind.PAUSE, 0, end, end)));
         String during = line("error", "11:00:01.000000+0100", "agent failed");
         assertThat(check.isUnexpected("m1", during)).isFalse();
         assertThat(check.isUnexpected("m2", during)).isTrue();

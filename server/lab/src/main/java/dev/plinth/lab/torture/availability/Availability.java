@@ -1,0 +1,102 @@
+package dev.plinth.lab.torture.availability;
+
+import dev.plinth.lab.torture.faults.Fault;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+
+/** Adds up the calls that count, over one round or several. Not thread-safe. */
+public final class Availability {
+    /** The headings of the columns of {@link #rows}. */
+    public static final List<String> HEADINGS =
+            List.of("calls", "counted", "not served", "served", "within 1 s");
+
+    private static final long PROMPT_NANOS = Duration.ofSeconds(1).toNanos();
+
+    private static final class Tally {
+        long counted;
+        long served;
+        long prompt;
+
+        void add(Probe probe) {
+            counted++;
+            served += probe.isServed() ? 1 : 0;
+            prompt += probe.isServed() && probe.nanos() <= PROMPT_NANOS ? 1 : 0;
+        }
+
+        List<String> row(String name) {
+            return List.of(
+                    name, number(counted), number(counted - served), share(served), share(prompt));
+        }
+
+        /** Rounds down, so that 100 % means all. */
+        String share(long part) {
+            return counted == 0
+                    ? "-"
+                    : String.format(
+                            Locale.ROOT, "%.2f %%", Math.floorDiv(part * 10_000, counted) / 100.0);
+        }
+    }
+
+    private final Tally total = new Tally();
+    private final Tally withoutFault = new Tally();
+    private final Map<Probe.Kind, Tally> byCall = new EnumMap<>(Probe.Kind.class);
+    private final Map<Fault.Kind, Tally> byFault = new EnumMap<>(Fault.Kind.class);
+    private long sent;
+
+    /** Adds the calls of a round, and returns this object. */
+    public Availability add(List<Probe> probes, Connectivity connectivity) {
+        sent += probes.size();
+        for (Probe probe : probes) {
+            if (connectivity.counts(probe)) {
+                total.add(probe);
+                byCall.computeIfAbsent(probe.kind(), _ -> new Tally()).add(probe);
+                Set<Fault.Kind> faults = connectivity.faultsAround(probe);
+                faults.forEach(kind -> byFault.computeIfAbsent(kind, _ -> new Tally()).add(probe));
+                if (faults.isEmpty()) {
+                    withoutFault.add(probe);
+                }
+            }
+        }
+        return this;
+    }
+
+    /** The total, in one line. */
+    public String summary() {
+        return "served while a majority was connected: %s, %s of %s calls (%s more did not count)"
+                .formatted(
+                        total.share(total.served),
+                        number(total.served),
+                        number(total.counted),
+                        number(sent - total.counted));
+    }
+
+    /**
+     * The total, each kind of call, and each kind of fault. A call may be around several faults.
+     */
+    public List<List<String>> rows() {
+        List<List<String>> rows = new ArrayList<>();
+        rows.add(total.row("all"));
+        byCall.forEach((kind, tally) -> rows.add(tally.row(kind.word())));
+        byFault.forEach((kind, tally) -> rows.add(tally.row("around " + kind.word())));
+        rows.add(withoutFault.row("around no fault"));
+        return rows;
+    }
+
+    /** The headings and the rows as aligned text. */
+    public List<String> table() {
+        List<List<String>> rows = new ArrayList<>(List.of(HEADINGS));
+        rows.addAll(rows());
+        return rows.stream()
+                .map(row -> String.format(Locale.ROOT, "  %-24s%10s%12s%11s%12s", row.toArray()))
+                .toList();
+    }
+
+    private static String number(long value) {
+        return String.format(Locale.ROOT, "%,d", value);
+    }
+}

@@ -1,0 +1,64 @@
+package dev.plinth.lab.torture.availability;
+
+import dev.plinth.lab.torture.faults.Fault;
+import dev.plinth.lab.torture.faults.FaultLog.Disturbance;
+import java.time.Duration;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Tells from the injected faults which calls a cluster could have served. Nothing that a member
+ * reports enters into it, and neither does the outcome of a call.
+ *
+ * <p>A member is connected unless a fault has disabled it and the tool has not undone that yet. So
+ * a member on slow links is connected, and so is one that is starting or catching up.
+ *
+ * @param voters the names of the members with a vote
+ */
+public record Connectivity(List<String> voters, List<Disturbance> faults) {
+    /** A fault also hits the calls that are under way when it begins. */
+    private static final long BEFORE_NANOS = Duration.ofSeconds(1).toNanos();
+
+    private static final long AFTER_NANOS = Duration.ofSeconds(2).toNanos();
+
+    /**
+     * Whether a call counts: from the time when it was due until its deadline, its member and a
+     * majority of the voters were connected at every moment.
+     */
+    boolean counts(Probe probe) {
+        long deadline = probe.at() + Probe.DEADLINE.toNanos();
+        // Things only get worse when a fault begins.
+        return isInMajority(probe.member(), probe.at())
+                && faults.stream()
+                        .mapToLong(Disturbance::begin)
+                        .filter(begin -> begin > probe.at() && begin < deadline)
+                        .allMatch(begin -> isInMajority(probe.member(), begin));
+    }
+
+    private boolean isInMajority(String member, long time) {
+        return isConnected(member, time)
+                && voters.stream().filter(each -> isConnected(each, time)).count()
+                        > voters.size() / 2;
+    }
+
+    private boolean isConnected(String member, long time) {
+        return faults.stream()
+                .filter(each -> each.begin() <= time && time < each.lifted())
+                .filter(each -> each.kind().disablesVictim())
+                // A flood exhausts the quota, and then all members must refuse writes.
+                .noneMatch(each -> each.member().equals(member) || each.kind() == Fault.Kind.FLOOD);
+    }
+
+    /** The kinds of the faults, at any member, that may have affected a call. */
+    Set<Fault.Kind> faultsAround(Probe probe) {
+        Set<Fault.Kind> kinds = EnumSet.noneOf(Fault.Kind.class);
+        for (Disturbance each : faults) {
+            if (each.begin() <= probe.at() + BEFORE_NANOS
+                    && probe.at() - AFTER_NANOS < each.lifted()) {
+                kinds.add(each.kind());
+            }
+        }
+        return kinds;
+    }
+}

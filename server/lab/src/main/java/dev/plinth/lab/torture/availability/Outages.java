@@ -1,0 +1,64 @@
+package dev.plinth.lab.torture.availability;
+
+import static java.util.stream.Collectors.counting;
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.joining;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Says when and where the calls that count were not served, so that the cause can be found. */
+public final class Outages {
+    /** Failures at one member belong to one outage if they are no further apart than this. */
+    private static final long GAP_NANOS = Duration.ofSeconds(2).toNanos();
+
+    private static final int ERRORS_MAX = 3;
+
+    private Outages() {}
+
+    /**
+     * Returns a line for each outage.
+     *
+     * @param probes in the order of their times
+     */
+    public static List<String> describe(List<Probe> probes, Connectivity connectivity) {
+        List<List<Probe>> outages = new ArrayList<>();
+        Map<String, List<Probe>> lastAtMember = new HashMap<>();
+        for (Probe probe : probes) {
+            if (!probe.isServed() && connectivity.counts(probe)) {
+                List<Probe> outage = lastAtMember.get(probe.member());
+                if (outage == null || probe.at() - outage.getLast().at() > GAP_NANOS) {
+                    outage = new ArrayList<>();
+                    outages.add(outage);
+                    lastAtMember.put(probe.member(), outage);
+                }
+                outage.add(probe);
+            }
+        }
+        return outages.stream().map(Outages::describe).toList();
+    }
+
+    private static String describe(List<Probe> outage) {
+        Map<Probe.Kind, Long> counts =
+                outage.stream().collect(groupingBy(Probe::kind, TreeMap::new, counting()));
+        return String.format(
+                Locale.ROOT,
+                "not served at %s from %.1f s to %.1f s: %s (%s)",
+                outage.getFirst().member(),
+                outage.getFirst().at() / 1e9,
+                outage.getLast().at() / 1e9,
+                counts.entrySet().stream()
+                        .map(each -> each.getValue() + " " + each.getKey().word())
+                        .collect(joining(", ")),
+                outage.stream()
+                        .map(Probe::error)
+                        .distinct()
+                        .limit(ERRORS_MAX)
+                        .collect(joining("; ")));
+    }
+}

@@ -1,0 +1,55 @@
+package dev.plinth.lab.torture.cluster;
+
+import java.io.IOException;
+import java.nio.file.Path;
+
+/**
+ * An ext4 on a loop device, whose writes can be made to hang. Its image is a sparse file beside the
+ * mount point, with the suffix {@code .img}.
+ *
+ * <p>The holder freezes only its working directory, which it enters after the mount has succeeded,
+ * so it cannot hit another file system. It thaws that when its input ends, which also happens if
+ * this process is killed.
+ */
+public final class FreezableDisk extends PrivateMount {
+    private static final String SCRIPT =
+            """
+            trap '' INT TERM HUP QUIT PIPE
+            PATH=$PATH:/usr/sbin:/sbin
+            command -v fsfreeze >/dev/null || { echo fsfreeze is not installed; exit 1; }
+            truncate -s 8G "$1.img" &&
+              mkfs.ext4 -q -E lazy_itable_init=1,lazy_journal_init=1 "$1.img" &&
+              mount -o loop,noinit_itable,discard "$1.img" "$1" &&
+              cd "$1" || exit 1
+            echo %1$s
+            while read -r option; do fsfreeze "$option" . && echo %1$s; done
+            fsfreeze --unfreeze . 2>/dev/null
+            """
+                    .formatted(DONE);
+
+    /**
+     * Creates and mounts the file system.
+     *
+     * @param folder an absolute path; created if missing
+     * @throws IOException with the reason if this machine or user cannot have one
+     */
+    public FreezableDisk(Path folder) throws IOException {
+        super(folder, start(folder));
+    }
+
+    private static Process start(Path folder) throws IOException {
+        if (!isRoot()) {
+            throw new IOException("only root may mount and freeze a file system");
+        }
+        return holder(folder, SCRIPT).start();
+    }
+
+    /** Blocks all writes until {@link #thaw}. Reads still work. */
+    void freeze() throws IOException {
+        ask("--freeze");
+    }
+
+    void thaw() throws IOException {
+        ask("--unfreeze");
+    }
+}

@@ -1,0 +1,116 @@
+package dev.plinth.lab.torture.cluster;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A file system in its own mount namespace. Only processes that are started inside can see it, and
+ * it disappears when they and the holder have exited. The holder is a shell that mounts the file
+ * system and lives until this process closes its standard input, or dies.
+ */
+abstract class PrivateMount implements AutoCloseable {
+    /** What the holder prints when a step has succeeded. */
+    static final String DONE = "done";
+
+    private static final long END_SECONDS = 10;
+
+    private final Path folder;
+    private final Process holder;
+    private final boolean isRoot;
+
+    /**
+     * Waits until the holder has mounted the file system.
+     *
+     * @throws IOException with the reason if it cannot
+     */
+    PrivateMount(Path folder, Process holder) throws IOException {
+        this.folder = folder;
+        this.holder = holder;
+        this.isRoot = isRoot();
+        try {
+            awaitDone();
+        } catch (IOException e) {
+            close();
+            throw e;
+        }
+    }
+
+    static boolean isRoot() throws IOException {
+        return Files.getAttribute(Path.of("/proc/self"), "unix:uid").equals(0);
+    }
+
+    /**
+     * Prepares the holder, and creates the mount point.
+     *
+     * @param script gets the mount point as {@code $1}
+     */
+    static ProcessBuilder holder(Path folder, String script) throws IOException {
+        Files.createDirectories(folder);
+        // In a session of its own, it survives a signal to this process's group, and can clean up.
+        List<String> command = new ArrayList<>(List.of("setsid", "unshare", "--mount"));
+        if (!isRoot()) {
+            command.addAll(List.of("--user", "--map-root-user"));
+        }
+        command.addAll(List.of("/bin/sh", "-c", script, "holder", folder.toString()));
+        return new ProcessBuilder(command).redirectErrorStream(true);
+    }
+
+    /** Sends the holder a line, and waits for its response. */
+    final void ask(String line) throws IOException {
+        holder.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+        holder.getOutputStream().flush();
+        awaitDone();
+    }
+
+    private void awaitDone() throws IOException {
+        String line = holder.inputReader(StandardCharsets.UTF_8).readLine();
+        if (!DONE.equals(line)) {
+            throw new IOException(line == null ? "the kernel does not allow it" : line);
+        }
+    }
+
+    /** The mount point, as processes inside the namespace see it. */
+    final Path folder() {
+        return folder;
+    }
+
+    /** Translates a path inside the namespace to one that this process can open. */
+    final Path seenFromOutside(Path inside) {
+        return Path.of(String.format(Locale.ROOT, "/proc/%d/root%s", holder.pid(), inside));
+    }
+
+    /** The command prefix that starts a process inside the namespace. */
+    final List<String> entry() {
+        List<String> words =
+                new ArrayList<>(
+                        List.of(
+                                "nsenter",
+                                "--target=" + holder.pid(),
+                                "--mount",
+                                "--wd=" + new File("").getAbsolutePath()));
+        if (!isRoot) {
+            words.addAll(List.of("--user", "--preserve-credentials"));
+        }
+        return words;
+    }
+
+    /** Never kills the holder, because it may still have to thaw the file system. */
+    @Override
+    public final void close() {
+        try {
+            holder.getOutputStream().close();
+            var _ = holder.waitFor(END_SECONDS, TimeUnit.SECONDS);
+        } catch (IOException _) {
+            // The holder has exited already.
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,49 @@
+package dev.plinth.lab.torture.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class PeerLinksTest {
+    private static final long SECOND = 1_000_000_000;
+    private static final Slowdown FAR = new Slowdown(Duration.ofSeconds(2), 4_000);
+    private static final Slowdown NARROW = new Slowdown(Duration.ofSeconds(1), 1_000);
+
+    private final PeerLinks network = new PeerLinks();
+
+    PeerLinksTest() {
+        network.named("a1", "m1");
+    }
+
+    @Test
+    void aSlowMemberSlowsOnlyItsOwnLinksInBothDirections() {
+        network.slowDown(Set.of("m2"), FAR);
+        assertThat(network.delayNanos("a1", "m2", false)).isEqualTo(2 * SECOND);
+        assertThat(network.delayNanos("a1", "m2", true)).isEqualTo(2 * SECOND);
+        assertThat(network.delayNanos("a1", "m3", false)).isZero();
+        assertThat(network.isLimited("a1", "m3", false)).isFalse();
+    }
+
+    @Test
+    void bytesQueueBehindEarlierOnesOfTheSameDirection() {
+        network.slowDown(Set.of("m2"), NARROW);
+        assertThat(network.reserve("a1", "m2", false, 3_000, 0)).isEqualTo(3 * SECOND);
+        assertThat(network.reserve("a1", "m2", false, 1_000, SECOND)).isEqualTo(3 * SECOND);
+        assertThat(network.reserve("a1", "m2", true, 1_000, SECOND)).isEqualTo(SECOND);
+        assertThat(network.reserve("a1", "m2", false, 1_000, 60 * SECOND)).isEqualTo(SECOND);
+    }
+
+    @Test
+    void overlappingFaultsEndOneByOne() {
+        network.slowDown(Set.of("m2"), FAR);
+        network.slowDown(Set.of("m1", "m2", "m3"), NARROW);
+        assertThat(network.delayNanos("a1", "m2", false)).isEqualTo(2 * SECOND);
+        assertThat(network.reserve("a1", "m2", false, 1_000, 0)).isEqualTo(SECOND);
+        network.speedUp(Set.of("m2"), FAR);
+        assertThat(network.delayNanos("a1", "m2", false)).isEqualTo(SECOND);
+        network.speedUp(Set.of("m1", "m2", "m3"), NARROW);
+        assertThat(network.isLimited("a1", "m2", false)).isFalse();
+    }
+}
