@@ -29,6 +29,9 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends bzip2 ca-certificates curl gcc git libc6-dev maven procps unzip
       - uses: actions/checkout@v4
+        with:
+          # Without the commit in .ci/linted-commit.txt, the Java linter would check all files.
+          fetch-depth: 0
       - name: Let root use the checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-java@v4
