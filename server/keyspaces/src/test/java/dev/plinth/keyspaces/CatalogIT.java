@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -82,6 +83,7 @@ class CatalogIT {
     }
 
     @Test
+    @Tag("gate")
     void keyspaceSurvivesADefragmentationAKillAndAStop() {
         found(List.of(), "a");
         ClusterNode member = members.getFirst();
