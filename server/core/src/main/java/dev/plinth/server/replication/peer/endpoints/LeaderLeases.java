@@ -247,6 +247,7 @@ public final class LeaderLeases implements LeaseCalls {
                                                     HttpHeaderNames.CONTENT_TYPE,
                                                     "application/protobuf"),
                                     limitNanos,
+                                    this::moreNanos,
                                     RESPONSE_BYTES_MAX)
                             .whenComplete((response, _) -> {
                                 if (overdue != null) {
@@ -257,6 +258,17 @@ public final class LeaderLeases implements LeaseCalls {
                                 }
                                 ended(place, response);
                             });
+        }
+
+        /**
+         * A leader may just be far away. So an attempt goes on while there is nothing else to try.
+         */
+        private long moreNanos() {
+            long leaderId = member.leaderId();
+            boolean hasOtherWay =
+                    (leaderId != 0 && leaderId != target().leaderId()) || urls(leaderId).size() > 1;
+            long left = deadlineNanos - clock.monotonicNanos();
+            return hasOtherWay ? 0 : Math.min(left, OVERDUE_NANOS);
         }
 
         private void ended(CallWindow.Place place, PeerHttp.@Nullable Response response) {

@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,8 +74,7 @@ public final class PeerHttp {
             Consumer<HttpHeaders> headers,
             long timeoutNanos,
             int bytesMax) {
-        return exchange(
-                url, HttpMethod.GET, path, Unpooled.EMPTY_BUFFER, headers, timeoutNanos, bytesMax);
+        return get(url, path, Unpooled.EMPTY_BUFFER, headers, timeoutNanos, bytesMax);
     }
 
     /** Sends a GET request with a body. */
@@ -85,7 +85,8 @@ public final class PeerHttp {
             Consumer<HttpHeaders> headers,
             long timeoutNanos,
             int bytesMax) {
-        return exchange(url, HttpMethod.GET, path, body, headers, timeoutNanos, bytesMax);
+        return exchange(url, HttpMethod.GET, path, body, headers, bytesMax)
+                .start(timeoutNanos, () -> 0);
     }
 
     /** Sends a POST request. */
@@ -96,20 +97,32 @@ public final class PeerHttp {
             Consumer<HttpHeaders> headers,
             long timeoutNanos,
             int bytesMax) {
-        return exchange(url, HttpMethod.POST, path, body, headers, timeoutNanos, bytesMax);
+        return post(url, path, body, headers, timeoutNanos, () -> 0, bytesMax);
     }
 
     /**
-     * Completes with the response, whatever its status. Fails with an {@link IOException} or a
-     * {@link TimeoutException} if there is none.
+     * Sends a POST request whose timeout can be extended.
+     *
+     * @param moreNanos is asked each time that the timeout is reached; 0 or less ends the request
      */
-    private CompletableFuture<Response> exchange(
+    public CompletableFuture<Response> post(
+            PeerUrl url,
+            String path,
+            ByteBuf body,
+            Consumer<HttpHeaders> headers,
+            long timeoutNanos,
+            LongSupplier moreNanos,
+            int bytesMax) {
+        return exchange(url, HttpMethod.POST, path, body, headers, bytesMax)
+                .start(timeoutNanos, moreNanos);
+    }
+
+    private Exchange exchange(
             PeerUrl url,
             HttpMethod method,
             String path,
             ByteBuf body,
             Consumer<HttpHeaders> headers,
-            long timeoutNanos,
             int bytesMax) {
         FullHttpRequest request =
                 new DefaultFullHttpRequest(
@@ -120,7 +133,7 @@ public final class PeerHttp {
             request.headers().set(HttpHeaderNames.CONTENT_LENGTH, body.readableBytes());
         }
         headers.accept(request.headers());
-        return new Exchange(url, request, bytesMax).start(timeoutNanos);
+        return new Exchange(url, request, bytesMax);
     }
 
     /** Callers would take such a 404 for the endpoint's own, such as "lease not found". */
@@ -147,15 +160,20 @@ public final class PeerHttp {
             this.loop = kept == null ? dialer.nextLoop() : kept.eventLoop();
         }
 
-        CompletableFuture<Response> start(long timeoutNanos) {
-            var timeout = loop.schedule(this::timeOut, timeoutNanos, TimeUnit.NANOSECONDS);
-            var _ =
-                    result.whenComplete((_, _) -> {
-                        timeout.cancel(false);
-                        request.release();
-                    });
+        /**
+         * Completes with the response, whatever its status. Fails with an {@link IOException} or a
+         * {@link TimeoutException} if there is none.
+         */
+        CompletableFuture<Response> start(long timeoutNanos, LongSupplier moreNanos) {
+            planTimeout(timeoutNanos, moreNanos);
+            var _ = result.whenComplete((_, _) -> request.release());
             loop.execute(this::attempt);
             return result;
+        }
+
+        private void planTimeout(long nanos, LongSupplier moreNanos) {
+            var timeout = loop.schedule(() -> timeOut(moreNanos), nanos, TimeUnit.NANOSECONDS);
+            var _ = result.whenComplete((_, _) -> timeout.cancel(false));
         }
 
         private void attempt() {
@@ -170,7 +188,12 @@ public final class PeerHttp {
             }
         }
 
-        private void timeOut() {
+        private void timeOut(LongSupplier moreNanos) {
+            long more = moreNanos.getAsLong();
+            if (more > 0) {
+                planTimeout(more, moreNanos);
+                return;
+            }
             if (idle != null) {
                 // The others have probably gone silent too, and each would cost a timeout.
                 idle.closeAll(url);

@@ -2,6 +2,7 @@ package dev.plinth.server.replication.peer.endpoints;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.testing.FakeMember;
@@ -15,10 +16,14 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** Sends a request to a leader that does not answer. The test controls the event loop's clock. */
 final class LeaderLeasesTest {
@@ -57,29 +62,56 @@ final class LeaderLeasesTest {
         return "http://127.0.0.1:" + socket.getLocalPort();
     }
 
+    private CompletableFuture<Long> renewAt(ServerSocket... sockets) {
+        FakeMember member = new FakeMember();
+        member.leader = 2;
+        List<String> urls = Stream.of(sockets).map(LeaderLeasesTest::url).toList();
+        member.members = List.of(new ClusterMember(2, "leader", urls, List.of(), false));
+        PeerDialer dialer = new PeerDialer(loop, NioSocketChannel.class, CONNECT_MILLIS, null);
+        return new LeaderLeases(
+                        member,
+                        new NoLeases(),
+                        dialer,
+                        Runnable::run,
+                        TimeUnit.MILLISECONDS.toNanos(REQUEST_MILLIS),
+                        TestClock.ofNanos(clock::nanoTime))
+                .renew(7)
+                .toCompletableFuture();
+    }
+
     /** The network of the first URL may be broken. */
     @Test
     void nextUrlIsTriedAfterTwoSecondsWithoutAnAnswer() throws IOException {
         try (ServerSocket first = listen();
                 ServerSocket second = listen()) {
-            FakeMember member = new FakeMember();
-            member.leader = 2;
-            List<String> urls = List.of(url(first), url(second));
-            member.members = List.of(new ClusterMember(2, "leader", urls, List.of(), false));
-            PeerDialer dialer = new PeerDialer(loop, NioSocketChannel.class, CONNECT_MILLIS, null);
-            var _ =
-                    new LeaderLeases(
-                                    member,
-                                    new NoLeases(),
-                                    dialer,
-                                    Runnable::run,
-                                    TimeUnit.MILLISECONDS.toNanos(REQUEST_MILLIS),
-                                    TestClock.ofNanos(clock::nanoTime))
-                            .renew(7);
+            var _ = renewAt(first, second);
             pass(2000);
             pass(50); // The pause between two attempts.
             try (Socket connection = second.accept()) {
                 assertThat(connection.isConnected()).isTrue();
+            }
+        }
+    }
+
+    @Test
+    @Timeout(30)
+    void leaderWithOneUrlMayTakeLongerThanTwoSeconds() throws IOException {
+        try (ServerSocket leader = listen()) {
+            CompletableFuture<Long> renewal = renewAt(leader);
+            pass(0);
+            try (Socket connection = leader.accept()) {
+                while (connection.getInputStream().available() == 0) {
+                    pass(0);
+                }
+                pass(3000);
+                byte[] body = LeaseKeepAliveResponse.newBuilder().setTTL(9).build().toByteArray();
+                String head = "HTTP/1.1 200 OK\r\nContent-Length: " + body.length + "\r\n\r\n";
+                connection.getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
+                connection.getOutputStream().write(body);
+                while (!renewal.isDone() && !Thread.interrupted()) {
+                    pass(0);
+                }
+                assertThat(renewal).isCompletedWithValue(9L);
             }
         }
     }
