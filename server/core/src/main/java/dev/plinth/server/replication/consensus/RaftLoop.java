@@ -512,11 +512,11 @@ public final class RaftLoop implements Agent {
         commitTimes.leaderChanged();
         revocations.forgetUpTo(Long.MAX_VALUE);
         pacer = new ProposalPacer();
+        if (soft.lead() != status().leaderId()) {
+            reads.leaderChanged();
+        }
         // An etcd would keep its clients waiting for the old leader, so ours get no error yet.
         boolean isEarly = peers.isLeaderLostEarly();
-        if (soft.lead() != status().leaderId()) {
-            reads.leaderChanged(isEarly);
-        }
         publisher.roleOrLeaderChanged(soft, isEarly ? 2 * electionNanos : electionNanos);
     }
 }

@@ -94,12 +94,11 @@ public final class ReadIndexer {
     }
 
     /**
-     * Handles a change of leader: requests to the previous one will get no response.
-     *
-     * @param asksAgain whether their reads wait for the next leader instead of failing
+     * Handles a change of leader: requests to the previous one will get no response. Reads ask the
+     * next leader, which can confirm them just as well. Callers who need this member to lead fail.
      */
-    public void leaderChanged(boolean asksAgain) {
-        reads.leaderChanged(asksAgain);
-        leadership.leaderChanged(asksAgain);
+    public void leaderChanged() {
+        reads.leaderChanged(/* asksAgain= */ true);
+        leadership.leaderChanged(/* asksAgain= */ false);
     }
 }

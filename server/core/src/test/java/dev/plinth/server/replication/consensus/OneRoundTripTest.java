@@ -6,6 +6,7 @@ import dev.plinth.raft.ShortcutStatus;
 import dev.plinth.server.replication.consensus.MemberCluster.Read;
 import dev.plinth.server.replication.consensus.MemberCluster.Sent;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
@@ -200,6 +201,19 @@ final class OneRoundTripTest {
         assertThat(tripsUntil(() -> first.result != null)).isEqualTo(4);
         OneMember.Outcome second = cluster.at(follower).proposeBytes(300_000);
         assertThat(tripsUntil(() -> second.result != null)).isEqualTo(2);
+    }
+
+    @Test
+    void readsThatAnElectionInterruptsAreServedByTheNextLeader() {
+        start(3);
+        List<Read> reads = List.of(cluster.read(leader), cluster.read(follower));
+        work();
+        cluster.wire.clear();
+        int next = (leader + 2) % 3;
+        var _ = member(leader).transferLeadership(member(next).memberId());
+        cluster.settle();
+        assertThat(member(follower).leaderId()).isEqualTo(member(next).memberId());
+        assertThat(reads).allMatch(read -> read.outcome.equals("passed"));
     }
 
     @Test
