@@ -14,6 +14,7 @@ import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.sim.files.DirectoryCheck;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.io.PosixException;
 import dev.plinth.walio.io.sim.PowerLossException;
@@ -449,6 +450,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         isErrorExpected = false;
         hangNanos = 0;
         disk.makeDurableDirectory(config.identity().dataDir());
+        disk.shareFinishedFiles();
         SimulatedDisk ownDisk = disk;
         WholeMember started;
         try {
@@ -657,6 +659,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
             present.drop();
         }
         old.endProcess();
+        DirectoryCheck.afterEnd(old, disk, config, isDamageExpected);
         if (supervisor != null) {
             supervisor.ended();
         }

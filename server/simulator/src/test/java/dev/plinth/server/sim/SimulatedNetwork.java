@@ -9,6 +9,7 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.sim.files.EtcdMessages;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.snapshot.SnapshotSink;
 import dev.plinth.server.state.snapshot.SnapshotSink.IncomingDatabase;
@@ -526,7 +527,8 @@ public final class SimulatedNetwork {
         }
         // An etcd that has just restarted announces an older index than that of its database.
         boolean isOlder = random.nextInt(OLDER_SNAPSHOT_ODDS) == 0;
-        byte[] head = (isOlder ? message : merged).toBytes(WireForm.V3_7);
+        byte[] head =
+                (isOlder ? EtcdMessages.older(message, merged) : merged).toBytes(WireForm.V3_7);
         byte[] body = database.toByteArray();
         boolean isLost = isFaulty && random.nextDouble() < Math.min(0.5, 3 * options.loss() + 0.05);
         long transfer = delay() + body.length / BYTES_PER_MICRO * SimulationOptions.MICRO;
