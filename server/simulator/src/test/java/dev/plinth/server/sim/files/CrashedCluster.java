@@ -11,6 +11,7 @@ import dev.plinth.server.sim.SimulatedMember.End;
 import dev.plinth.server.sim.SimulatedNetwork;
 import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.Timeline;
+import dev.plinth.server.sim.Violation;
 import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
@@ -29,7 +30,7 @@ import java.util.stream.IntStream;
  * and finally all of them crash. Each crash comes within a few calls of a change of names or sizes,
  * because the files are then in a state that other programs seldom see.
  */
-final class CrashedCluster {
+public final class CrashedCluster {
     private static final long PUT_NANOS = 15 * SimulationOptions.MILLI;
     private static final long ROUND_NANOS = 2 * SimulationOptions.SECOND;
     private static final int ROUNDS = 4;
@@ -62,6 +63,23 @@ final class CrashedCluster {
                             i, time, options, this::flags, network, committed, log -> log);
         }
         network[0] = new SimulatedNetwork(time, options, members);
+    }
+
+    /** The first violation among some seeds, or an empty string. For tests that plant bugs. */
+    public static String firstViolation(long first, int count) {
+        for (long seed = first; seed < first + count; seed++) {
+            SimulationOptions options = SimulationOptions.draw(seed);
+            List<String> urls =
+                    IntStream.range(0, options.members())
+                            .mapToObj(i -> "http://127.0.0.1:" + (2380 + i))
+                            .toList();
+            try {
+                var _ = new CrashedCluster(options, urls).run();
+            } catch (Violation e) {
+                return "seed " + seed + ": " + e.getMessage();
+            }
+        }
+        return "";
     }
 
     private List<String> flags(int index, String unusedUrl) {

@@ -7,6 +7,7 @@ import dev.plinth.server.sim.PlantedBug;
 import dev.plinth.server.sim.PlantedBug.Change;
 import dev.plinth.server.sim.ServerSimulationCampaign;
 import dev.plinth.walio.CrashRun;
+import dev.plinth.walio.peers.Sizes;
 import java.lang.classfile.CodeBuilder;
 import java.lang.classfile.CodeTransform;
 import java.lang.classfile.instruction.InvokeInstruction;
@@ -104,11 +105,9 @@ class UnsafeFilesTest {
     /** Each bug runs in its own copy of all classes, which is slow to warm up. */
     @ParameterizedTest
     @EnumSource(names = {"HEAD_UNDER_ETCDS_NAME", "SHARED_SEGMENT_SHRINKS"})
-    @EnabledIfSystemProperty(named = "plinth.server.sim.bugs", matches = ".*")
-    void simulatorFindsIt(Bug bug) throws ReflectiveOperationException {
-        int seeds = Integer.getInteger("plinth.server.sim.bug.seeds", 400);
-        assertThat(firstViolation(bug, ServerSimulationCampaign.class, seeds))
-                .contains(bug.finding);
+    @EnabledIfSystemProperty(named = Sizes.FULL, matches = ".*")
+    void crashesOfWholeMembersFindIt(Bug bug) throws ReflectiveOperationException {
+        assertThat(firstViolation(bug, CrashedCluster.class, 100)).contains(bug.finding);
     }
 
     private static String firstViolation(Bug bug, Class<?> search, int seeds)
