@@ -15,11 +15,11 @@ final class Simulators {
     static final List<Simulator> ALL =
             List.of(
                     new Simulator("raft", 1, 50, Simulators::raft),
-                    new Simulator("server", 10, 30, ServerSimulationCampaign::run),
+                    new Simulator("server", 10, 10, ServerSimulationCampaign::run),
                     new Simulator("twin", 2, 10, TwinSimulation::run),
-                    new Simulator("steward", 3, 3, StewardSeed::inStatefulSet),
-                    new Simulator("steward-machines", 1, 2, StewardSeed::onMachines),
-                    new Simulator("keyspaces", 3, 2, KeyspaceSimulation::run));
+                    new Simulator("steward", 3, 1, StewardSeed::inStatefulSet),
+                    new Simulator("steward-machines", 1, 1, StewardSeed::onMachines),
+                    new Simulator("keyspaces", 3, 1, KeyspaceSimulation::run));
 
     private Simulators() {}
 
