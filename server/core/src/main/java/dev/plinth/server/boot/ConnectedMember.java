@@ -91,6 +91,7 @@ public final class ConnectedMember {
                 new Succession(
                         local,
                         id -> transport.connectedSinceNanos(id).isPresent(),
+                        engine.alarms()::suspects,
                         peers.fitToLead());
         Consumer<Timers> damageWatch =
                 new DamageSetup(around).watch(engine, core, succession, startAgain);

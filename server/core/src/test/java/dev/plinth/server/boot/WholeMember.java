@@ -432,6 +432,7 @@ public final class WholeMember {
                             new Succession(
                                     consensus.member(),
                                     id -> transport.connectedSinceNanos(id).isPresent(),
+                                    engine.alarms()::suspects,
                                     fitToLead),
                             startAgain)
                     .accept(timers);

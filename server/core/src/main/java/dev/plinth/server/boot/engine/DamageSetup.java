@@ -2,6 +2,7 @@ package dev.plinth.server.boot.engine;
 
 import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.maintenance.DamageWatch;
+import dev.plinth.server.replication.reconfiguration.CorruptionHandover;
 import dev.plinth.server.replication.reconfiguration.DamageHandover;
 import dev.plinth.server.replication.reconfiguration.Succession;
 import dev.plinth.server.shared.agent.Timers;
@@ -18,7 +19,9 @@ import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** Sets up what every member does about a damaged page, also without automatic repair. */
+/**
+ * Sets up what every member does about a damaged page or wrong keys, also without automatic repair.
+ */
 public final class DamageSetup {
     private static final long WATCH_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
@@ -57,13 +60,11 @@ public final class DamageSetup {
         } catch (IOException e) {
             throw new StartException("cannot access member directory: " + e.getMessage(), e);
         }
+        long electionNanos = TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis());
+        CorruptionHandover suspects = new CorruptionHandover(succession, clock, electionNanos, log);
         DamageHandover handover =
                 new DamageHandover(
-                        succession,
-                        core.states()::takeDamagedTransfer,
-                        clock,
-                        TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis()),
-                        log);
+                        succession, core.states()::takeDamagedTransfer, clock, electionNanos, log);
         metrics.gauge(
                 "plinth_damaged_pages",
                 "Damaged pages that this member has met in its database file since its last clean scrub.",
@@ -75,6 +76,7 @@ public final class DamageSetup {
         return timers -> {
             timers.every(WATCH_NANOS, watch::turn);
             timers.every(WATCH_NANOS, handover::turn);
+            timers.every(WATCH_NANOS, suspects::turn);
         };
     }
 }

@@ -175,7 +175,11 @@ public record MemberCore(
                         clock,
                         recorder);
         consensus.applyWith(applier::apply);
-        PinnedStates states = new PinnedStates(backend, consensus.applyLoop()::viewAt);
+        PinnedStates states =
+                new PinnedStates(
+                        backend,
+                        consensus.applyLoop()::viewAt,
+                        () -> engine.alarms().suspects(engine.membership().localId()));
         return new MemberCore(consensus, applier, auth, quota, recorder, received, states);
     }
 

@@ -187,6 +187,11 @@ public final class ConsensusMember implements LocalMember {
         return raft.committedIndex();
     }
 
+    /** The last committed entry that is on this member's disk. */
+    public long storedIndex() {
+        return Math.max(applied.get(), raft.appliableIndex());
+    }
+
     @Override
     public long visibleIndex() {
         return Math.max(raft.committedIndex(), raft.visibleIndex());
@@ -252,13 +257,15 @@ public final class ConsensusMember implements LocalMember {
             proposal.failed(RefusedException.of(EtcdError.STOPPED));
             return;
         }
-        if (apply.damage() != null) {
+        if (apply.damage() != null && !proposal.isProbe()) {
             proposal.failed(damaged());
             return;
         }
         int gapMax = proposal.isPriority() ? PRIORITY_GAP_MAX : APPLY_GAP_MAX;
         long indexMax = applied.get() + gapMax;
-        if (raft.committedIndex() > indexMax && raft.appliableIndex() > indexMax) {
+        if (raft.committedIndex() > indexMax
+                && raft.appliableIndex() > indexMax
+                && !proposal.isProbe()) {
             proposal.failed(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
             return;
         }

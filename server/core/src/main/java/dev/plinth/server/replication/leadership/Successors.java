@@ -44,6 +44,21 @@ public final class Successors {
     }
 
     /**
+     * The same among the voters that have stored an entry and that the alarm CORRUPT does not
+     * suspect; empty if there is none.
+     */
+    public static OptionalLong chooseTrusted(
+            Status status, long stored, Set<Long> fit, long tried, LongPredicate isTrusted) {
+        return choose(
+                status, stored, fit, tried, isTrusted.and(id -> hasStored(status, id, stored)));
+    }
+
+    private static boolean hasStored(Status status, long id, long index) {
+        ProgressStatus progress = status.progress().get(id);
+        return progress != null && progress.match() >= index;
+    }
+
+    /**
      * The best voter other than this member; empty if there is none.
      *
      * @param matchMin minimum index that it must have stored

@@ -1,6 +1,8 @@
 package dev.plinth.server.replication.maintenance;
 
 import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.EntryProposal;
@@ -44,6 +46,38 @@ public final class OwnProposals {
                         done.complete(null);
                     } else {
                         done.completeExceptionally(refusal);
+                    }
+                });
+        return done;
+    }
+
+    /**
+     * Writes an entry that changes nothing, in etcd and in every release. An idle cluster shows in
+     * no other way whose disk works. Completes when this member has applied the entry.
+     */
+    public CompletionStage<Void> probe() {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        long id = member.nextRequestId();
+        byte[] entry =
+                EntryWriter.encode(
+                        InternalRaftRequest.ALARM_FIELD_NUMBER,
+                        AlarmRequest.newBuilder().setAction(AlarmRequest.AlarmAction.GET).build(),
+                        RequestHeader.newBuilder().setID(id).build());
+        member.propose(
+                new EntryProposal(id, entry) {
+                    @Override
+                    public boolean isProbe() {
+                        return true;
+                    }
+
+                    @Override
+                    public void applied(ApplyResult result) {
+                        done.complete(null);
+                    }
+
+                    @Override
+                    public void failed(RefusedException reason) {
+                        done.completeExceptionally(reason);
                     }
                 });
         return done;

@@ -46,6 +46,14 @@ public interface Proposal {
     }
 
     /**
+     * Whether this entry only tests who can store it. Even a member that applies nothing may
+     * propose it.
+     */
+    default boolean isProbe() {
+        return false;
+    }
+
+    /**
      * Whether the caller is still waiting. We check this before the entry goes into the log,
      * because an entry whose caller has given up must not get there.
      */

@@ -7,6 +7,7 @@ import dev.plinth.server.shared.observe.ByteSizes;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.snapshot.SnapshotSource.PinnedSnapshot;
+import dev.plinth.server.state.snapshot.SuspectKeysException;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
@@ -35,7 +36,7 @@ public final class SnapshotSender {
     private final AtomicBoolean isUnderWay = new AtomicBoolean();
     private volatile @Nullable SnapshotTransfer transfer;
 
-    /** How long to wait after the last transfer; 0 unless a damaged page has ended it. */
+    /** How long to wait after the last transfer; 0 unless this member's data has ended it. */
     private volatile long pauseNanos;
 
     SnapshotSender(
@@ -88,8 +89,8 @@ public final class SnapshotSender {
     }
 
     /**
-     * raft asks for the next transfer as soon as it hears of a failure, and a damaged page would
-     * end that too.
+     * raft asks for the next transfer as soon as it hears of a failure, and a damaged page or the
+     * alarm CORRUPT would end that too.
      */
     private void endAfterPause(boolean isDelivered) {
         Runnable end =
@@ -154,7 +155,7 @@ public final class SnapshotSender {
             database.info("sent database snapshot", "took-ms", nanos / 1_000_000);
             merged.info("sent merged snapshot", "took", GoDuration.format(nanos));
             return true;
-        } catch (DatabaseException.Corrupted e) {
+        } catch (DatabaseException.Corrupted | SuspectKeysException e) {
             // The receiver is not to blame, so its status stays.
             pauseNanos = Math.clamp(2 * lastPauseNanos, PAUSE_NANOS_MIN, PAUSE_NANOS_MAX);
             metrics.sendFailed();

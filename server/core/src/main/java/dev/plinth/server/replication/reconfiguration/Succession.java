@@ -1,39 +1,108 @@
 package dev.plinth.server.replication.reconfiguration;
 
+import dev.plinth.raft.Status;
 import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.leadership.Successors;
+import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.state.cluster.ClusterMember;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
 import java.util.function.LongPredicate;
 import java.util.function.Supplier;
+import java.util.stream.LongStream;
 
 /**
- * Finds the successor of a leader that cannot stay, because it stops or is damaged.
+ * Finds the successor of a leader that cannot stay, because it stops, is damaged or may have wrong
+ * keys.
  *
  * @param isReached whether another member is connected
+ * @param isSuspect whether a member may have wrong keys
  * @param fit asks the steward's rules which members are fit to lead; soon completes
  */
 public record Succession(
-        ConsensusMember member, LongPredicate isReached, Supplier<CompletionStage<Set<Long>>> fit) {
+        ConsensusMember member,
+        LongPredicate isReached,
+        LongPredicate isSuspect,
+        Supplier<CompletionStage<Set<Long>>> fit) {
+    /** How long a leader that must go waits for a quorum to store a probe. */
+    private static final long PROBE_NANOS = 250_000_000L;
+
     /**
-     * Completes on the raft loop; empty if no other voter is connected.
+     * Completes on the raft loop; empty if no other voter is connected. A suspect is only chosen if
+     * no other voter has caught up.
      *
      * @param tried the last successor, which comes after its equals; 0 for none
      */
     CompletableFuture<OptionalLong> choose(long tried) {
         long committed = member.committedIndex();
+        // In an idle cluster, a voter whose disk hangs has as long a log as any other.
+        CompletionStage<?> probed =
+                others().count() > 1 ? probe(committed) : CompletableFuture.completedStage(null);
+        return decide(
+                probed,
+                (status, ids) -> {
+                    OptionalLong any = Successors.choose(status, committed, ids, tried, isReached);
+                    if (any.isEmpty() || !isSuspect.test(any.getAsLong())) {
+                        return any;
+                    }
+                    OptionalLong trusted =
+                            Successors.chooseTrusted(
+                                    status, committed, ids, tried, this::isTrusted);
+                    return trusted.isPresent() && trusted.getAsLong() != tried ? trusted : any;
+                });
+    }
+
+    /**
+     * Chooses among the voters that are no suspects and have just stored an entry; may be empty.
+     */
+    CompletableFuture<OptionalLong> chooseTrusted(long tried) {
+        long fresh = member.committedIndex() + 1;
+        return decide(
+                new OwnProposals(member).probe(),
+                (status, ids) ->
+                        Successors.chooseTrusted(status, fresh, ids, tried, this::isTrusted));
+    }
+
+    /** Whether another voter is connected that is no suspect. */
+    boolean hasTrustedVoter() {
+        return others().anyMatch(this::isTrusted);
+    }
+
+    private boolean isTrusted(long id) {
+        return isReached.test(id) && !isSuspect.test(id);
+    }
+
+    private LongStream others() {
+        return member.members().stream()
+                .filter(each -> !each.isLearner() && each.id() != member.memberId())
+                .mapToLong(ClusterMember::id)
+                .filter(isReached);
+    }
+
+    /** Completes when a quorum has stored a new entry, and soon in any case. */
+    private CompletionStage<Void> probe(long committed) {
+        CompletableFuture<Void> ended = new CompletableFuture<>();
+        var _ = new OwnProposals(member).probe();
+        member.awaitApplied(
+                committed + 1,
+                PROBE_NANOS,
+                Barrier.of(() -> ended.complete(null), _ -> ended.complete(null)));
+        return ended;
+    }
+
+    private CompletableFuture<OptionalLong> decide(
+            CompletionStage<?> probed, BiFunction<Status, Set<Long>, OptionalLong> rule) {
         CompletableFuture<OptionalLong> chosen = new CompletableFuture<>();
         var _ =
                 fit.get()
                         .exceptionally(_ -> Set.of())
+                        .thenCombine(probed.handle((_, _) -> true), (ids, _) -> ids)
                         .thenAccept(ids ->
-                                member.inspect(status ->
-                                        chosen.complete(
-                                                Successors.choose(
-                                                        status, committed, ids, tried,
-                                                        isReached))));
+                                member.inspect(status -> chosen.complete(rule.apply(status, ids))));
         return chosen;
     }
 }

@@ -124,6 +124,11 @@ public final class AlarmStore {
         return false;
     }
 
+    /** Whether a member may have wrong keys: CORRUPT names it, or cannot tell who is wrong. */
+    public boolean suspects(long memberId) {
+        return isActive(AlarmType.CORRUPT, memberId) || isActive(AlarmType.CORRUPT, 0);
+    }
+
     /** Activates an alarm. Does nothing if it is already active. */
     AlarmMember activate(long memberId, int type) {
         AlarmMember alarm = alarm(memberId, type);

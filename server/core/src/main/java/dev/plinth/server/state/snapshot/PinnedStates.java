@@ -13,6 +13,7 @@ import dev.plinth.server.state.cluster.V2Store;
 import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
 
@@ -23,12 +24,18 @@ import java.util.function.Supplier;
 public final class PinnedStates implements SnapshotSource {
     private final Supplier<Backend> backend;
     private final LongFunction<ClusterView> viewAt;
+    private final BooleanSupplier isSuspect;
     private final AtomicBoolean hasMetDamage = new AtomicBoolean();
 
     /**
      * @param viewAt returns the cluster's state at an index
+     * @param isSuspect whether this member may have wrong keys
      */
-    public PinnedStates(Supplier<Backend> backend, LongFunction<ClusterView> viewAt) {
+    public PinnedStates(
+            Supplier<Backend> backend,
+            LongFunction<ClusterView> viewAt,
+            BooleanSupplier isSuspect) {
+        this.isSuspect = isSuspect;
         this.backend = backend;
         this.viewAt = viewAt;
     }
@@ -40,6 +47,7 @@ public final class PinnedStates implements SnapshotSource {
 
     @Override
     public PinnedSnapshot pin(Message message) throws IOException {
+        refuseIfSuspect();
         TransferCopy pinned = backend.get().indexSupport().beginTransfer();
         try {
             BackendSnapshot content = new BackendSnapshot(pinned.transaction());
@@ -55,6 +63,15 @@ public final class PinnedStates implements SnapshotSource {
             }
             pinned.close();
             throw e;
+        }
+    }
+
+    /**
+     * The receiver may have the only right keys, and a copy would give the wrong ones a majority.
+     */
+    private void refuseIfSuspect() throws SuspectKeysException {
+        if (isSuspect.getAsBoolean()) {
+            throw new SuspectKeysException();
         }
     }
 

@@ -68,6 +68,13 @@ class SuccessorsTest {
     }
 
     @Test
+    void trustedSuccessorMustHaveStoredTheEntry() {
+        Status status = leaderOf(voter(8, true), voter(9, true));
+        assertThat(Successors.chooseTrusted(status, 8, Set.of(), 0, id -> id != 3)).hasValue(2);
+        assertThat(Successors.chooseTrusted(status, 9, Set.of(2L), 0, id -> id != 3)).isEmpty();
+    }
+
+    @Test
     void withoutAFitVoterItTriesTheOthersInTurn() {
         Status status = leaderOf(voter(8, true), voter(9, true));
         assertThat(Successors.choose(status, 8, Set.of(), 0, _ -> true)).hasValue(3);

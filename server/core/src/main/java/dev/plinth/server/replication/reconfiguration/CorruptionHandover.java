@@ -1,0 +1,131 @@
+package dev.plinth.server.replication.reconfiguration;
+
+import dev.plinth.server.replication.consensus.ConsensusMember;
+import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.walio.io.Clock;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Moves the leadership away from a member that may have wrong keys, because the leader is the
+ * source of snapshots and backups.
+ *
+ * <p>Such a member may still be elected, and it keeps leading as long as no other voter can:
+ * without a leader, nobody could disarm the alarm or replace a member. The leader hands over by
+ * itself. An etcd or release 0.4.0 does not, so after a while a trusted voter asks for the
+ * leadership.
+ *
+ * <p>The pause between attempts grows, because a successor that is damaged hands the leadership
+ * back.
+ */
+public final class CorruptionHandover {
+    /** The longest pause, in election timeouts. */
+    private static final int PAUSE_MAX = 32;
+
+    /** For how many election timeouts a follower leaves the transfer to the leader. */
+    private static final int FOLLOWER_DELAY = 5;
+
+    private final ConsensusMember member;
+    private final Succession succession;
+    private final Clock clock;
+    private final long electionNanos;
+    private final Log log;
+
+    /** When the present leader was first seen to be a suspect. */
+    private long suspectSinceNanos;
+
+    private long suspectId;
+    private long dueNanos;
+    private long pauseNanos;
+    private volatile boolean hasToldOfWait;
+    private CompletableFuture<?> attempt = CompletableFuture.completedFuture(null);
+    private volatile long lastSuccessor;
+
+    public CorruptionHandover(Succession succession, Clock clock, long electionNanos, Log log) {
+        this.member = succession.member();
+        this.succession = succession;
+        this.clock = clock;
+        this.electionNanos = electionNanos;
+        this.log = log;
+        this.dueNanos = clock.monotonicNanos();
+    }
+
+    /** Begins a transfer if one is due. One thread. */
+    public void turn() {
+        long now = clock.monotonicNanos();
+        long leaderId = member.leaderId();
+        if (!mustGo(leaderId)) {
+            suspectId = 0;
+            hasToldOfWait = false;
+            pauseNanos = now - dueNanos > PAUSE_MAX * electionNanos ? 0 : pauseNanos;
+            return;
+        }
+        if (leaderId != suspectId) {
+            suspectId = leaderId;
+            suspectSinceNanos = now;
+        }
+        if (!attempt.isDone() || now - dueNanos < 0) {
+            return;
+        }
+        boolean isLeader = leaderId == member.memberId();
+        if (isLeader && succession.hasTrustedVoter()) {
+            attempt = succession.chooseTrusted(lastSuccessor).thenAccept(this::handOver);
+        } else if (isLeader) {
+            handOver(OptionalLong.empty());
+            return;
+        } else if (canLead() && now - suspectSinceNanos >= FOLLOWER_DELAY * electionNanos) {
+            // Whoever applies a new entry has a working disk and has caught up.
+            attempt =
+                    new OwnProposals(member).probe().thenRun(this::takeOver).toCompletableFuture();
+        } else {
+            return;
+        }
+        pauseNanos = Math.clamp(2 * pauseNanos, electionNanos, PAUSE_MAX * electionNanos);
+        dueNanos = now + pauseNanos;
+    }
+
+    private boolean mustGo(long leaderId) {
+        return leaderId != 0 && succession.isSuspect().test(leaderId);
+    }
+
+    private boolean canLead() {
+        return !member.isLearner()
+                && member.damage() == null
+                && !succession.isSuspect().test(member.memberId());
+    }
+
+    private void handOver(OptionalLong successor) {
+        if (successor.isPresent()) {
+            lastSuccessor = successor.getAsLong();
+            log.warn(
+                    "this member may have wrong keys; transferring leadership",
+                    "transferee-member-id",
+                    MemberIds.text(lastSuccessor));
+            transferTo(lastSuccessor);
+        } else if (!hasToldOfWait) {
+            hasToldOfWait = true;
+            log.warn(
+                    "this member may have wrong keys, but keeps leading",
+                    "reason",
+                    "no voter that the alarm CORRUPT does not suspect has just stored an entry");
+        }
+    }
+
+    private void takeOver() {
+        long leaderId = member.leaderId();
+        if (mustGo(leaderId) && canLead()) {
+            log.warn(
+                    "the leader may have wrong keys; asking it for the leadership",
+                    "leader-member-id",
+                    MemberIds.text(leaderId));
+            transferTo(member.memberId());
+        }
+    }
+
+    /** Nobody waits for the result, since the next turn sees who leads. */
+    private void transferTo(long id) {
+        member.transferLeadership(id).toCompletableFuture().cancel(false);
+    }
+}
