@@ -13,6 +13,9 @@ public interface Controls {
     /** Completes with whether a linearizable read has passed. */
     CompletionStage<Boolean> confirmQuorum();
 
+    /** Writes an entry that changes nothing. Completes when this member has applied it. */
+    CompletionStage<Void> probe();
+
     /** The other groups on the members, such as keyspaces. */
     Dependents dependents();
 

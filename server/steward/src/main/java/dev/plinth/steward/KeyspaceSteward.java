@@ -38,6 +38,9 @@ public final class KeyspaceSteward implements Agent {
     public long idleNanosMax() {
         Scrub scrub = staff.scrub();
         long nanos = scrub != null && scrub.isRunning() ? scrub.idleNanosMax() : Long.MAX_VALUE;
+        if (staff.steward().awaitsProbe()) {
+            nanos = Math.min(nanos, staff.steward().idleNanosMax());
+        }
         for (PatientDuty duty : duties) {
             nanos = Math.min(nanos, duty.idleNanosMax());
         }

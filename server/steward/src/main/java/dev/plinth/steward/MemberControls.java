@@ -77,8 +77,10 @@ final class MemberControls implements Controls {
                     .ifPresent(since -> connected.put(each.id(), Math.max(0, now - since)));
         }
         Map<Long, Long> stored = new HashMap<>();
+        stored.put(member.memberId(), member.storedIndex());
         if (own.isLeader()) {
-            member.progress().forEach((id, progress) -> stored.put(id, progress.match()));
+            member.progress()
+                    .forEach((id, progress) -> stored.merge(id, progress.match(), Math::max));
         }
         return new Situation(
                 own,
@@ -148,6 +150,11 @@ final class MemberControls implements Controls {
                     }
                 });
         return hasQuorum;
+    }
+
+    @Override
+    public CompletionStage<Void> probe() {
+        return new OwnProposals(member).probe();
     }
 
     @Override

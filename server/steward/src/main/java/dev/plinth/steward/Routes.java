@@ -65,6 +65,8 @@ public record Routes(Supplier<Report> reports, @Nullable String podUrl, @Nullabl
                 // Release 0.3.0 reads at most 4 KiB here.
                 json.remove("members");
                 json.remove("removed");
+                json.remove("stored");
+                json.remove("waits");
                 yield ok(json);
             }
             default -> refusal(report);

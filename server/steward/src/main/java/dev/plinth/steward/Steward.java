@@ -1,10 +1,12 @@
 package dev.plinth.steward;
 
+import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.server.replication.member.Dependents;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.steward.rules.Duty;
+import dev.plinth.steward.rules.Notice;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Peers;
@@ -41,6 +43,9 @@ import org.jspecify.annotations.Nullable;
  * survey, so they never both act. That needs no clocks and no leader. If both see each other, they
  * wait for different times.
  *
+ * <p>Between the two surveys, it writes an entry that changes nothing. In the second one, a member
+ * only counts if it has stored that {@link Probe}, because a hung disk shows in no report.
+ *
  * <p>In both surveys, the {@link Dependents} must agree as well.
  *
  * <p>There is one exception. A {@link Step.Change} only waits for other changes, and not for a
@@ -55,6 +60,9 @@ public final class Steward implements Agent {
 
     /** How long a leader that cannot stay waits for a report. */
     private static final long HASTE_NANOS = 250_000_000L;
+
+    /** For how many election timeouts the members may store a probe. */
+    private static final int PROBE_ELECTIONS = 2;
 
     /**
      * The steward's times.
@@ -75,6 +83,9 @@ public final class Steward implements Agent {
     /** The one that was served last comes last. */
     private final List<Duty> duties;
 
+    /** The same in their first order, for other threads. */
+    private final List<Duty> allDuties;
+
     /** What other threads have completed. */
     private final Queue<Runnable> results = new ConcurrentLinkedQueue<>();
 
@@ -86,6 +97,16 @@ public final class Steward implements Agent {
     private volatile boolean hasChore;
     private volatile boolean isStopping;
     private @Nullable Taken change;
+
+    /** Only of use while there is a claim; null for a member without others. */
+    private @Nullable Probe probe;
+
+    /**
+     * Repeats the second survey at {@link #askAgainAt}; null unless members still lack the probe.
+     */
+    private volatile @Nullable Runnable askAgain;
+
+    private long askAgainAt;
     private boolean isSurveying;
     private long surveyAt;
     private long sampleAt;
@@ -97,6 +118,7 @@ public final class Steward implements Agent {
         this.controls = controls;
         this.peers = peers;
         this.duties = new ArrayList<>(duties);
+        this.allDuties = List.copyOf(duties);
         this.times = times;
         this.clock = clock;
         this.startNanos = clock.monotonicNanos();
@@ -139,6 +161,20 @@ public final class Steward implements Agent {
                                 .collect(Collectors.toSet()));
     }
 
+    /** The repairs and changes that are held back, with their reasons. Any thread. */
+    List<String> waits() {
+        return allDuties.stream()
+                .flatMap(Duty::notices)
+                .map(Notice::text)
+                .filter(text -> !text.isEmpty())
+                .toList();
+    }
+
+    /** Whether a survey continues with the next turn. Any thread. */
+    boolean awaitsProbe() {
+        return askAgain != null;
+    }
+
     /** What this steward tells the others. Any thread. */
     public Set<Report.Flag> flags() {
         // A step leaves its mark before its claim ends, so the claim must be read first.
@@ -179,6 +215,11 @@ public final class Steward implements Agent {
             recentIndex = sampledIndex == 0 ? here.own().index() : sampledIndex;
             sampledIndex = here.own().index();
         }
+        Runnable again = askAgain;
+        if (again != null && now >= askAgainAt) {
+            askAgain = null;
+            again.run();
+        }
         if (change != null && now - change.since() > times.changeNanos()) {
             boolean isHandOver = change.step() instanceof Step.HandOver;
             change.result()
@@ -212,14 +253,28 @@ public final class Steward implements Agent {
 
     private void ask(Duty duty, List<String> moreUrls, boolean hasQuorum) {
         Situation here = controls.look();
-        long index = recentIndex;
         long askedAt = now();
+        Step claimed = claim;
+        Probe open = claimed == null ? null : probe;
+        long index =
+                claimed == null || open == null
+                        ? recentIndex
+                        : open.required(claimed, here, askedAt);
         List<String> urls = Stream.concat(here.otherUrls().stream(), moreUrls.stream()).toList();
         then(
                 Reports.ask(peers, urls),
                 reports -> {
+                    Survey survey = new Survey(here, hasQuorum, index, reports);
+                    if (claimed != null
+                            && open != null
+                            && askedAt < open.until()
+                            && new Safety(survey).awaitsMembers(claimed)) {
+                        askAgainAt = now() + times.turnNanos() / 2;
+                        askAgain = () -> ask(duty, moreUrls, hasQuorum);
+                        return;
+                    }
                     isSurveying = false;
-                    decide(duty, new Survey(here, hasQuorum, index, reports), askedAt);
+                    decide(duty, survey, askedAt);
                 });
     }
 
@@ -282,10 +337,20 @@ public final class Steward implements Agent {
                 || isStopping
                 || isOutdated(survey, askedAt)) {
             claim = step;
+            probe = sendProbe(survey);
             survey(duty);
         } else {
             take(duty, step, survey.here());
         }
+    }
+
+    private @Nullable Probe sendProbe(Survey first) {
+        if (first.here().others().isEmpty()) {
+            return null;
+        }
+        // The reports show the result, also to a member that applies nothing.
+        var _ = controls.probe();
+        return Probe.after(first, now() + PROBE_ELECTIONS * times.electionNanos());
     }
 
     private static @Nullable String obstacle(Step step, Survey survey) {
@@ -312,7 +377,10 @@ public final class Steward implements Agent {
     private boolean isOutdated(Survey survey, long askedAt) {
         Situation present = controls.look();
         return now() - askedAt > SURVEY_AGE_NANOS_MAX
+                || (probe != null && now() - probe.until() > SURVEY_AGE_NANOS_MAX)
                 || present.leaderId() != survey.here().leaderId()
+                || !present.alarmed(AlarmType.CORRUPT)
+                        .equals(survey.here().alarmed(AlarmType.CORRUPT))
                 || !present.members().equals(survey.here().members());
     }
 

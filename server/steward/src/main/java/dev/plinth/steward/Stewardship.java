@@ -96,6 +96,9 @@ public final class Stewardship {
     private volatile int repairAttempts;
     private volatile boolean isRemoved;
 
+    /** Whether this process has asked for a repair of the member that it runs. */
+    private volatile boolean hasAskedForRepair;
+
     /**
      * @param pod null without {@code --stateful-set}
      * @param random must not repeat itself in another process
@@ -121,6 +124,7 @@ public final class Stewardship {
         boolean wasRemoved = isRemoved;
         isRemoved = false;
         if (pod != null && pod.needsAdmission(dir)) {
+            hasAskedForRepair = false;
             return new Admission(pod, peers, disk, dir, clock, random);
         }
         if (!config.steward().repairsItself()) {
@@ -136,14 +140,18 @@ public final class Stewardship {
             reason = mark.text();
             // The last member could still work with these files, unless some are moved aside.
             ifRefused = hasBegun || wasRemoved ? null : usualPlan();
+        } else if (reason == null && wasRemoved) {
+            // A clean scrub has cleared the mark since.
+            reason = "an earlier request for a repair has removed this member";
         }
         repairAttempts = reason == null ? 0 : repairAttempts + 1;
+        hasAskedForRepair |= reason != null;
         if (reason == null) {
             return null;
         }
         List<String> others = pod == null ? NewCluster.otherUrls(config) : pod.otherUrls();
         return new Rejoin(
-                new Rejoin.Cause(reason, ifRefused),
+                new Rejoin.Cause(reason, ifRefused, wasRemoved),
                 others,
                 peers,
                 config,
@@ -190,6 +198,7 @@ public final class Stewardship {
                                 around.metrics(),
                                 log)
                         : null;
+        hasAskedForRepair &= !mark.isSet();
         if (autopilot != null && mark.isSet()) {
             autopilot.repaired();
         }
@@ -199,6 +208,7 @@ public final class Stewardship {
                         ? new Repairs(
                                 config,
                                 controls::look,
+                                controls::probe,
                                 id -> controls.dependents().isLeaving(id),
                                 damage,
                                 mark,
@@ -285,7 +295,8 @@ public final class Stewardship {
         return () -> {
             Situation here = controls.look();
             return here.own()
-                    .with(steward.flags(), autopilot == null ? null : autopilot.report(here));
+                    .with(steward.flags(), autopilot == null ? null : autopilot.report(here))
+                    .telling(here.storedIndexes(), steward.waits());
         };
     }
 
@@ -295,7 +306,7 @@ public final class Stewardship {
             pod.removed();
         }
         // A request for a repair may take effect after the member has given up on it.
-        isRemoved = repairAttempts > 0;
+        isRemoved = hasAskedForRepair;
         return pod != null || isRemoved;
     }
 

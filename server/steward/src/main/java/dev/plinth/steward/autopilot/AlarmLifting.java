@@ -1,6 +1,7 @@
 package dev.plinth.steward.autopilot;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Situation;
@@ -12,8 +13,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Lifts NOSPACE when all members that report have room again. The alarm of a member without a
- * report stays, because nobody knows how full it is. So does an alarm that names no member: only a
- * person raises such a one.
+ * report stays, because nobody knows how full it is, unless it is a learner that does not respond:
+ * that one raises the alarm again if it returns without room. An alarm that names no member stays
+ * too: only a person raises such a one.
  */
 final class AlarmLifting implements Chore {
     /** A single large write can raise the alarm again although there is room for others. */
@@ -55,6 +57,7 @@ final class AlarmLifting implements Chore {
                         .filter(id ->
                                 id == here.selfId()
                                         || survey.pilots().anyMatch(pilot -> pilot.memberId() == id)
+                                        || isSilentLearner(id, survey)
                                         || (id != 0 && here.member(id) == null))
                         .toList();
         if (lifted.isEmpty()) {
@@ -67,6 +70,11 @@ final class AlarmLifting implements Chore {
         }
         return new Act(
                 Action.LIFT_NOSPACE, "the databases have room again", new Step.LiftNoSpace(lifted));
+    }
+
+    private static boolean isSilentLearner(long id, Survey survey) {
+        ClusterMember member = survey.here().member(id);
+        return member != null && member.isLearner() && !new Safety(survey).isUp(member);
     }
 
     private @Nullable String obstacle(Situation here, Survey survey, long now) {

@@ -6,6 +6,7 @@ import dev.plinth.server.shared.observe.Gauge;
 import dev.plinth.server.shared.observe.Labeled;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.steward.survey.AutopilotStatus;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
@@ -174,7 +175,7 @@ final class Logbook {
             Held why = held.get(action);
             heldBack.with(action.word()).set(why == null ? 0 : 1);
             if (why != null) {
-                all.add("holds back " + action.word() + ": " + why.reason());
+                all.add(AutopilotStatus.HOLDS_BACK + action.word() + ": " + why.reason());
             }
         }
         if (!latest.isEmpty()) {

@@ -7,6 +7,7 @@ import dev.plinth.steward.survey.Peers;
 import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Reports;
 import dev.plinth.steward.survey.Situation;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -45,10 +46,16 @@ public record Overview(Supplier<Situation> situation, Supplier<Report> own, Peer
                         : AutopilotStatus.State.UNREACHABLE;
         if (report instanceof Report.Running running && running.memberId() == member.id()) {
             Report.Pilot pilot = running.pilot();
+            List<String> notes = new ArrayList<>();
+            running.waits().forEach(wait -> notes.add(AutopilotStatus.WAITS + wait));
             if (pilot != null) {
-                return new AutopilotStatus.Member(id, member.name(), pilot.state(), pilot.notes());
+                notes.addAll(pilot.notes());
             }
-            state = AutopilotStatus.State.OFF;
+            return new AutopilotStatus.Member(
+                    id,
+                    member.name(),
+                    pilot == null ? AutopilotStatus.State.OFF : pilot.state(),
+                    notes);
         }
         return new AutopilotStatus.Member(id, member.name(), state, List.of());
     }

@@ -17,6 +17,7 @@ import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.RejoinMark;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.steward.rules.Arrival;
+import dev.plinth.steward.rules.Notice;
 import dev.plinth.steward.survey.Peers;
 import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Reports;
@@ -28,7 +29,9 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongFunction;
 import java.util.random.RandomGenerator;
@@ -46,9 +49,6 @@ public final class Rejoin implements Arrival {
     /** The others may take this many request timeouts, so that there is time for an election. */
     private static final int REQUEST_TIMEOUTS = 2;
 
-    /** How often they get that time again if they have begun the repair. */
-    private static final int EXTENSIONS_MAX = 10;
-
     private static final long PAUSE_NANOS = 200_000_000L;
     private static final String ASIDE = ".damaged-";
     private static final DateTimeFormatter TIME =
@@ -59,8 +59,9 @@ public final class Rejoin implements Arrival {
      *
      * @param damage names the file and the location
      * @param ifRefused how it starts then; null if it cannot
+     * @param isRemoved whether the cluster has told this process of its removal
      */
-    public record Cause(String damage, @Nullable StartPlan ifRefused) {}
+    public record Cause(String damage, @Nullable StartPlan ifRefused, boolean isRemoved) {}
 
     private final Cause cause;
     private final List<String> others;
@@ -73,7 +74,10 @@ public final class Rejoin implements Arrival {
     private final Report.Damaged report;
     private final long patienceNanos;
     private volatile long deadlineNanos;
-    private int extensions;
+    private final Notice unfinished;
+
+    /** The URLs of the members that have said that they will not add this one. */
+    private final Set<String> unwilling = new HashSet<>();
 
     /** How many members have been asked for their list since the deadline. */
     private int lateLooks;
@@ -92,7 +96,7 @@ public final class Rejoin implements Arrival {
     /** This member's id in the first list; 0 if it had none. */
     private volatile long formerId;
 
-    /** Whether a later list lacked that id. The old files are of no use to the cluster then. */
+    /** Whether a list has lacked this member. The old files are of no use to the cluster then. */
     private volatile boolean isRemoved;
 
     /**
@@ -110,6 +114,11 @@ public final class Rejoin implements Arrival {
             Log log) {
         this.cause = cause;
         this.others = others;
+        this.isRemoved = cause.isRemoved();
+        this.unfinished =
+                new Notice(
+                        "the cluster has removed this member, and has not added it again yet",
+                        log::warn);
         this.own = ListenUrl.texts(config.cluster().advertisePeer());
         this.peers = peers;
         this.disk = disk;
@@ -137,8 +146,9 @@ public final class Rejoin implements Arrival {
         long now = clock.monotonicNanos();
         String url = others.get(calls % others.size());
         if (call == null && deadlineNanos - now <= PAUSE_NANOS) {
-            if (isRemoved && extensions < EXTENSIONS_MAX) {
-                extensions++;
+            if (isRemoved && mayBeAdded()) {
+                unfinished.because(lastReason);
+                unwilling.clear();
                 deadlineNanos = now + patienceNanos;
             } else if (!isRemoved && formerId != 0 && lateLooks < others.size()) {
                 // The last request may have timed out between the removal and the addition.
@@ -161,6 +171,13 @@ public final class Rejoin implements Arrival {
         return response == null ? null : responded(url, response);
     }
 
+    /**
+     * The member that has removed this one adds it again, however long it has to wait for a quorum.
+     */
+    private boolean mayBeAdded() {
+        return !unwilling.containsAll(others);
+    }
+
     @Override
     public CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer) {
         return call != null ? call : timer.apply(callAtNanos - clock.monotonicNanos());
@@ -181,7 +198,8 @@ public final class Rejoin implements Arrival {
         if (wasLearner == null) {
             wasLearner = recallRole(self);
             formerId = id;
-        } else if (formerId != 0 && id != formerId) {
+        }
+        if (id == 0 || id != formerId) {
             isRemoved = true;
         }
     }
@@ -217,6 +235,9 @@ public final class Rejoin implements Arrival {
 
     private @Nullable StartPlan responded(String url, Peers.Response response)
             throws StartException {
+        if (response.status() == 404 || response.text().startsWith(Repairs.UNKNOWN)) {
+            unwilling.add(url);
+        }
         if (response.status() == 200) {
             try {
                 return join(

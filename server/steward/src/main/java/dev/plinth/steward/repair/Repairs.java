@@ -22,15 +22,19 @@ import dev.plinth.steward.survey.Survey;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongPredicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +43,9 @@ import org.jspecify.annotations.Nullable;
  * are damaged, and gets its vote back after its own repair.
  */
 public final class Repairs implements Duty {
+    /** Begins the refusal for a process that is no member, and that this one has not removed. */
+    static final String UNKNOWN = "no member has the peer URLs ";
+
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     /** Each attempt stops the member for a while, so this doubles with each refusal. */
@@ -47,6 +54,7 @@ public final class Repairs implements Duty {
     private static final int DOUBLINGS_MAX = 8;
 
     private final Supplier<Situation> situation;
+    private final Supplier<CompletionStage<Void>> probe;
     private final LongPredicate isLeaving;
     private final FoundDamage damage;
     private final RejoinMark mark;
@@ -56,6 +64,13 @@ public final class Repairs implements Duty {
     private final Notice postponed;
     private final Notice unmarked;
     private final Notice unforgotten;
+    private final Notice voteless;
+
+    /** By peer URLs: the entry that follows the last removal which this member has proposed. */
+    private final Map<List<String>, CompletableFuture<Void>> afterRemoval = new HashMap<>();
+
+    /** The peer URLs for which that entry was applied before the present survey. */
+    private Set<List<String>> settled = Set.of();
 
     /** There is at most one of each kind for a member, however often it asks. */
     private final Map<RepairRules.Request, CompletableFuture<Peers.Response>> requests =
@@ -72,6 +87,7 @@ public final class Repairs implements Duty {
     private long surveyAt;
 
     /**
+     * @param probe writes an entry, and completes when this member has applied it
      * @param isLeaving whether a member's removal is under way
      * @param mark is set if this member has started from a repair
      * @param refusals how often the others have refused to repair the present files
@@ -79,6 +95,7 @@ public final class Repairs implements Duty {
     public Repairs(
             ServerConfig config,
             Supplier<Situation> situation,
+            Supplier<CompletionStage<Void>> probe,
             LongPredicate isLeaving,
             FoundDamage damage,
             RejoinMark mark,
@@ -87,6 +104,7 @@ public final class Repairs implements Duty {
             Log log)
             throws IOException {
         this.situation = situation;
+        this.probe = probe;
         this.isLeaving = isLeaving;
         this.damage = damage;
         this.mark = mark;
@@ -99,6 +117,7 @@ public final class Repairs implements Duty {
                 notice(
                         "damaged files are not repaired yet, since the member cannot be marked for it");
         this.unforgotten = new Notice("cannot note the end of another member's repair", log::warn);
+        this.voteless = new Notice("the repaired member does not vote yet", log::info);
         this.wantsVote = mark.wantsVote() && !config.steward().isReplica();
         if (!wantsVote) {
             mark.clear();
@@ -162,7 +181,7 @@ public final class Repairs implements Duty {
     }
 
     private static String unknown(List<String> urls) {
-        return "no member has the peer URLs " + urls;
+        return UNKNOWN + urls;
     }
 
     private static CompletableFuture<Peers.Response> refuse(int status, String reason) {
@@ -198,13 +217,28 @@ public final class Repairs implements Duty {
     private void forgetDebts(Survey survey) {
         for (List<String> urls : listedDebts(survey.here()).toList()) {
             try {
-                if (survey.hasQuorum() && !(survey.reports().at(urls) instanceof Report.Damaged)) {
+                if (survey.hasQuorum()
+                        && !(survey.reports().at(urls) instanceof Report.Damaged)
+                        && isSettled(urls)) {
                     owed.remove(urls);
+                    afterRemoval.remove(urls);
                 }
             } catch (IOException e) {
                 unforgotten.because(String.valueOf(e.getMessage()));
             }
         }
+    }
+
+    /**
+     * A removal that has timed out may still be in the log, and a read passes without it. Only once
+     * a later entry is applied has it either taken effect or been dropped.
+     */
+    private boolean isSettled(List<String> urls) {
+        CompletableFuture<Void> later = afterRemoval.get(urls);
+        if (later == null || later.isCompletedExceptionally()) {
+            afterRemoval.put(urls, probe.get().toCompletableFuture());
+        }
+        return settled.contains(urls);
     }
 
     private void endRepair() {
@@ -214,12 +248,18 @@ public final class Repairs implements Duty {
             throw new UncheckedIOException("cannot remove the mark of a repair", e);
         }
         wantsVote = false;
+        voteless.because("");
         log.info("the repaired member has its vote again");
     }
 
     @Override
     public CompletionStage<List<String>> prepare(Situation here, long now) {
         surveyed = List.copyOf(requests.keySet());
+        settled =
+                afterRemoval.entrySet().stream()
+                        .filter(each -> each.getValue().state() == Future.State.SUCCESS)
+                        .map(Map.Entry::getKey)
+                        .collect(Collectors.toSet());
         return CompletableFuture.completedStage(
                 surveyed.stream()
                         .map(RepairRules.Request::urls)
@@ -267,6 +307,7 @@ public final class Repairs implements Duty {
             try {
                 if (step instanceof Step.Remove) {
                     owed.add(request.urls());
+                    afterRemoval.remove(request.urls());
                 }
                 return step;
             } catch (IOException e) {
@@ -285,6 +326,7 @@ public final class Repairs implements Duty {
         String objection = new Safety(survey).objection(new Step.Restart());
         unsafe.because(Objects.requireNonNullElse(objection, ""));
         if (objection != null) {
+            postponed.because("");
             return new Step.Wait("");
         }
         if (now < restartAt) {
@@ -303,7 +345,17 @@ public final class Repairs implements Duty {
     }
 
     @Override
+    public Stream<Notice> notices() {
+        return damage.text() == null ? Stream.of(voteless) : Stream.of(unsafe, postponed, unmarked);
+    }
+
+    @Override
     public void waits(String reason, long now) {
+        if (served == null && damage.text() == null) {
+            voteless.because(wantsVote ? reason : "");
+        } else if (served == null && !reason.isEmpty()) {
+            postponed.because(reason);
+        }
         surveyAt = now + PAUSE_NANOS;
     }
 
@@ -312,8 +364,6 @@ public final class Repairs implements Duty {
         waits(reason, now);
         if (served != null) {
             respond(served, 503, reason);
-        } else if (damage.text() != null) {
-            postponed.because(reason);
         }
     }
 
@@ -337,6 +387,8 @@ public final class Repairs implements Duty {
             grant(request, here);
         } else if (request != null) {
             respond(request, 503, outcome.text());
+        } else if (!outcome.hasSucceeded() && step instanceof Step.Promote) {
+            voteless.because(outcome.text());
         }
     }
 

@@ -6,6 +6,7 @@ import dev.plinth.steward.rules.Notice;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
+import java.util.stream.Stream;
 
 /**
  * Gives up a keyspace's damaged replica, so that the member replaces it. Until the others can do
@@ -33,6 +34,11 @@ public final class ReplicaRepair implements Duty {
     @Override
     public Step decide(Survey survey, long now) {
         return damage.text() == null ? new Step.Wait("") : new Step.Restart();
+    }
+
+    @Override
+    public Stream<Notice> notices() {
+        return damage.text() == null ? Stream.empty() : Stream.of(refusal);
     }
 
     @Override

@@ -5,6 +5,7 @@ import dev.plinth.steward.survey.Survey;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 
 /**
  * A feature, as the steward sees it. It says when a survey is worth making and which step it wants,
@@ -41,6 +42,11 @@ public interface Duty {
     /** The step must wait, because another group on these members objects. */
     default void refused(String reason, long now) {
         waits(reason, now);
+    }
+
+    /** What says why its steps wait, for the member's report. Any thread. */
+    default Stream<Notice> notices() {
+        return Stream.empty();
     }
 
     /** The steward takes the step. */

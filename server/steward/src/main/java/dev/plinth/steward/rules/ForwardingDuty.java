@@ -4,6 +4,7 @@ import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 
 /** A duty that adds something to another one. */
 abstract class ForwardingDuty implements Duty {
@@ -34,6 +35,11 @@ abstract class ForwardingDuty implements Duty {
     @Override
     public Step decide(Survey survey, long now) {
         return inner.decide(survey, now);
+    }
+
+    @Override
+    public Stream<Notice> notices() {
+        return inner.notices();
     }
 
     @Override

@@ -17,6 +17,11 @@ public final class Notice {
         this.line = line;
     }
 
+    /** The condition with its reason; empty if it does not hold. */
+    public synchronized String text() {
+        return last.isEmpty() ? "" : message + ": " + last;
+    }
+
     /** An empty reason means that the condition has ended. */
     public synchronized void because(String reason) {
         if (!reason.isEmpty() && !reason.equals(last)) {

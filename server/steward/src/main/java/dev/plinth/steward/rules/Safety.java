@@ -8,17 +8,20 @@ import dev.plinth.steward.survey.Survey;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The one place that says what is safe. The steward takes no step to which it objects.
  *
  * <p>A member is <em>up</em> if it responds and is connected. It is <em>sound</em> if it is also
- * undamaged, not stopping, and has what was committed a moment ago. Only a sound member can stand
- * in for another: a damaged one may be unable to apply a change, or to send its data to a new
- * member. It is <em>lost</em> if its pod waits for another id. Silence proves none of these.
+ * undamaged, not stopping, not suspected of wrong keys, and has just stored an entry. Only a sound
+ * member can stand in for another: any other may be unable to commit or apply a change, or to give
+ * the right data to a new member. It is <em>lost</em> if its pod waits for another id. Silence
+ * proves none of these.
  */
 public record Safety(Survey survey) {
     /** The reason if a linearizable read has failed. */
@@ -64,6 +67,30 @@ public record Safety(Survey survey) {
 
     /** Why a member is not sound; null if it is. */
     private @Nullable String flaw(ClusterMember member) {
+        return isUp(member) && isSuspect(member.id())
+                ? suspicion(member.id())
+                : flawOfVoter(member);
+    }
+
+    private boolean isSuspect(long id) {
+        return here().suspects(id);
+    }
+
+    private String suspicion(long id) {
+        return here().name(id) + " may have wrong keys (alarm CORRUPT)";
+    }
+
+    /** Why the quorum cannot rely on a member, whatever its keys are; null if it can. */
+    private @Nullable String flawOfVoter(ClusterMember member) {
+        String known = knownFlaw(member);
+        return known != null || isProven(member)
+                ? known
+                : "only a leader that runs this release can tell whether "
+                        + here().name(member.id())
+                        + " stores entries";
+    }
+
+    private @Nullable String knownFlaw(ClusterMember member) {
         Report.Running report = report(member);
         String name = here().name(member.id());
         if (!isUp(member)) {
@@ -75,16 +102,32 @@ public record Safety(Survey survey) {
         if (report != null && report.is(Report.Flag.STOPPING)) {
             return name + " is stopping";
         }
-        return hasCaughtUp(member) ? null : name + " is catching up";
+        return hasCaughtUp(member) ? null : name + " is catching up, or cannot store entries";
     }
 
-    /** A member has a name once it has started. Only the leader knows how far an etcd has come. */
+    /**
+     * A member has a name once it has started. If nobody tells what it stores, a quorum must do.
+     */
     private boolean hasCaughtUp(ClusterMember member) {
-        Report.Running report = report(member);
-        long reported = report == null ? Long.MAX_VALUE : report.index();
-        return !member.name().isEmpty()
-                && here().storedIndexes().getOrDefault(member.id(), reported)
-                        >= survey.recentIndex();
+        return !member.name().isEmpty() && hasStored(member);
+    }
+
+    private boolean hasStored(ClusterMember member) {
+        return survey.storedIndex(member.id()).orElse(survey.committedIndex())
+                >= survey.recentIndex();
+    }
+
+    /** An etcd that leads commits nothing while its disk hangs, and release 0.4.0 hands over. */
+    private boolean isProven(ClusterMember member) {
+        return survey.storedIndex(member.id()).isPresent() || member.id() == here().leaderId();
+    }
+
+    /** Whether a step could still gain from waiting for members that lack the recent entry. */
+    public boolean awaitsMembers(Step step) {
+        Stream<ClusterMember> learner =
+                step instanceof Step.Promote(ClusterMember one) ? Stream.of(one) : Stream.empty();
+        return Stream.concat(here().own().voters().stream(), learner)
+                .anyMatch(member -> isUp(member) && !hasStored(member));
     }
 
     /** Whether a member will never run again. */
@@ -119,7 +162,9 @@ public record Safety(Survey survey) {
         Predicate<ClusterMember> counts = isLost(member) ? this::isUp : this::isSound;
         // A voter that is up helps to commit its own removal.
         int of = voters.size() - (!member.isLearner() && isUp(member) ? 1 : 0);
-        return isMajority(voters, member.id(), counts, of) ? null : flaws(voters, member.id());
+        return isMajority(voters, member.id(), counts, of)
+                ? null
+                : flaws(voters, member.id(), this::flaw);
     }
 
     /** Without a sound majority, the damaged files may have the last intact copy of some writes. */
@@ -128,7 +173,7 @@ public record Safety(Survey survey) {
         if (isMajority(voters, damagedId, this::isSound, voters.size())) {
             return againstLearner(view, damagedId);
         }
-        String flaws = flaws(voters, damagedId);
+        String flaws = flaws(voters, damagedId, this::flaw);
         return String.format(
                 Locale.ROOT,
                 "%d of %d voters are reached without the damaged member, %d are needed%s",
@@ -138,11 +183,13 @@ public record Safety(Survey survey) {
                 flaws.isEmpty() ? "" : ": " + flaws);
     }
 
+    /** A pod that stops keeps its data, so the others only have to vote. */
     private @Nullable String againstStop() {
         List<ClusterMember> voters = here().own().voters();
-        return isMajority(voters, here().selfId(), this::isSound, voters.size())
+        return isMajority(
+                        voters, here().selfId(), voter -> flawOfVoter(voter) == null, voters.size())
                 ? null
-                : flaws(voters, here().selfId());
+                : flaws(voters, here().selfId(), this::flawOfVoter);
     }
 
     /**
@@ -164,8 +211,12 @@ public record Safety(Survey survey) {
 
     // --- learners ---
 
-    /** Replicas take places too. */
-    private static @Nullable String againstLearner(Report.Running view, long replacedId) {
+    /** A learner gets its data from the leader. Replicas take places too. */
+    private @Nullable String againstLearner(Report.Running view, long replacedId) {
+        // A damaged leader stops leading before its repair.
+        if (view.leaderId() != 0 && view.leaderId() != replacedId && isSuspect(view.leaderId())) {
+            return "the leader " + suspicion(view.leaderId());
+        }
         return count(view.members(), replacedId, ClusterMember::isLearner) < view.learnersMax()
                 ? null
                 : "there is no room for another learner; raise --max-learners on all members";
@@ -217,13 +268,17 @@ public record Safety(Survey survey) {
                 return name + " is catching up";
             }
         }
-        return flaw(voter);
+        // A chore takes no voter away, so it goes on if nobody can tell what that one stores.
+        return knownFlaw(voter);
     }
 
-    private String flaws(List<ClusterMember> voters, long exceptId) {
+    private static String flaws(
+            List<ClusterMember> voters,
+            long exceptId,
+            Function<ClusterMember, @Nullable String> flaw) {
         return voters.stream()
                 .filter(voter -> voter.id() != exceptId)
-                .map(this::flaw)
+                .map(flaw)
                 .filter(Objects::nonNull)
                 .collect(Collectors.joining(", "));
     }

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -101,6 +102,11 @@ public final class Departure implements Duty {
             return new Step.Wait("");
         }
         return new Step.Stop();
+    }
+
+    @Override
+    public Stream<Notice> notices() {
+        return Stream.of(needed);
     }
 
     @Override

@@ -42,13 +42,18 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
                 wanted.add(new Step.HandOver(member));
             }
         }
-        return wanted.stream().filter(safety::allows).findFirst().orElseGet(this::grow);
+        Step step = wanted.stream().filter(safety::allows).findFirst().orElseGet(this::grow);
+        return step instanceof Step.Wait(String reason) && !wanted.isEmpty()
+                ? new Step.Wait(
+                        (reason.isEmpty() ? "" : reason + ": ")
+                                + safety.objection(wanted.getFirst()))
+                : step;
     }
 
     private Step grow() {
         for (ClusterMember member : others()) {
             if (member.isLearner()) {
-                return new Step.Wait(set.names().name(member) + " has not caught up yet");
+                return new Step.Wait(set.names().name(member) + " is not a voter yet");
             }
         }
         List<Integer> taken = pods().stream().map(set.names()::ordinalOf).toList();

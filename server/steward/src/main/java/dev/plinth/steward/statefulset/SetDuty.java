@@ -48,6 +48,7 @@ public final class SetDuty implements Duty {
         }
         if (!here.own().isLeader()) {
             recordAt = 0;
+            waiting.because("");
         }
         return now >= surveyAt && !pod.hasEnded() && (here.own().isLeader() || !here.hasLeader());
     }
@@ -149,6 +150,11 @@ public final class SetDuty implements Duty {
             }
             case LeaderlessRules.Wait(String reason) -> leaderless.because(reason);
         }
+    }
+
+    @Override
+    public Stream<Notice> notices() {
+        return Stream.of(waiting, leaderless);
     }
 
     @Override

@@ -9,6 +9,12 @@ import org.jspecify.annotations.Nullable;
  * @param pausedSince in RFC 3339; null unless the responding member has applied a pause
  */
 public record AutopilotStatus(@Nullable String pausedSince, List<Member> members) {
+    /** Begins a note about a repair or a change of members that waits. */
+    public static final String WAITS = "waits: ";
+
+    /** Begins a note about a chore that waits. */
+    public static final String HOLDS_BACK = "holds back ";
+
     /** The state of one member's autopilot. */
     public enum State {
         ACTIVE,

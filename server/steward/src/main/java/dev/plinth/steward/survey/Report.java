@@ -3,6 +3,7 @@ package dev.plinth.steward.survey;
 import dev.plinth.server.state.cluster.ClusterMember;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +43,9 @@ public sealed interface Report {
      * @param members the members, as far as it has applied the log
      * @param removed the ids whose removal is durable in its log
      * @param pilot null without {@code --autopilot}
+     * @param stored by member, an index up to which it has stored the log. A leader knows that of
+     *     all members, and a follower of itself. Empty from release 0.4.0
+     * @param waits the repairs and changes that it holds back, and why, for people
      */
     record Running(
             long clusterId,
@@ -52,8 +56,50 @@ public sealed interface Report {
             Set<Long> removed,
             long learnersMax,
             Set<Flag> flags,
-            @Nullable Pilot pilot)
+            @Nullable Pilot pilot,
+            Map<Long, Long> stored,
+            List<String> waits)
             implements Report {
+        /** A report without what {@link #telling} adds. */
+        public Running(
+                long clusterId,
+                long memberId,
+                long leaderId,
+                long index,
+                List<ClusterMember> members,
+                Set<Long> removed,
+                long learnersMax,
+                Set<Flag> flags,
+                @Nullable Pilot pilot) {
+            this(
+                    clusterId,
+                    memberId,
+                    leaderId,
+                    index,
+                    members,
+                    removed,
+                    learnersMax,
+                    flags,
+                    pilot,
+                    Map.of(),
+                    List.of());
+        }
+
+        /** Returns this report with what is stored, and with what waits. */
+        public Running telling(Map<Long, Long> newStored, List<String> newWaits) {
+            return new Running(
+                    clusterId,
+                    memberId,
+                    leaderId,
+                    index,
+                    members,
+                    removed,
+                    learnersMax,
+                    flags,
+                    pilot,
+                    newStored,
+                    newWaits);
+        }
 
         public boolean isLeader() {
             return leaderId == memberId;
@@ -81,7 +127,9 @@ public sealed interface Report {
                     removed,
                     learnersMax,
                     all,
-                    newPilot);
+                    newPilot,
+                    stored,
+                    waits);
         }
     }
 

@@ -7,8 +7,11 @@ import com.google.gson.JsonParser;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.MemberJson;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -64,6 +67,11 @@ public final class ReportJson {
         for (Report.Flag flag : Report.Flag.values()) {
             json.addProperty(name(flag), report.is(flag));
         }
+        JsonObject stored = new JsonObject();
+        new TreeMap<>(report.stored())
+                .forEach((id, index) -> stored.addProperty(MemberIds.text(id), index));
+        json.add("stored", stored);
+        json.add("waits", array(report.waits().stream()));
         Report.Pilot pilot = report.pilot();
         if (pilot != null) {
             json.addProperty("appliedIndex", pilot.appliedIndex());
@@ -133,7 +141,19 @@ public final class ReportJson {
                 texts(json, "removed").map(MemberIds::parse).collect(Collectors.toSet()),
                 number(json, "learnersMax"),
                 flags,
-                json.has("room") ? pilot(json, memberId) : null);
+                json.has("room") ? pilot(json, memberId) : null,
+                stored(json),
+                texts(json, "waits").toList());
+    }
+
+    private static Map<Long, Long> stored(JsonObject json) {
+        Map<Long, Long> stored = new HashMap<>();
+        if (json.has("stored")) {
+            json.getAsJsonObject("stored")
+                    .asMap()
+                    .forEach((id, index) -> stored.put(MemberIds.parse(id), index.getAsLong()));
+        }
+        return stored;
     }
 
     private static Report.Pilot pilot(JsonObject json, long memberId) {

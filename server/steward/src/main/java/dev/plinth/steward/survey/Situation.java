@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param own its report, without what its steward adds
  * @param connectedNanos for how long each other member has been connected; lacks those that are not
- * @param storedIndexes how far each member has stored the log; empty unless this one leads
+ * @param storedIndexes how far each member has stored the log; only a leader knows that of others
  * @param compactedRevision the last compaction that has finished; at most 0 if there is none
  * @param isPaused whether this member has applied a pause of the autopilot
  * @param syncs how often the log was synced since the start
@@ -84,6 +84,11 @@ public record Situation(
                 .filter(alarm -> alarm.getAlarm() == type)
                 .map(AlarmMember::getMemberID)
                 .toList();
+    }
+
+    /** Whether a member may have wrong keys: CORRUPT names it, or cannot tell who is wrong. */
+    public boolean suspects(long id) {
+        return alarmed(AlarmType.CORRUPT).stream().anyMatch(named -> named == id || named == 0);
     }
 
     /** The member's name, or its id if it has none. */

@@ -1,6 +1,7 @@
 package dev.plinth.steward.survey;
 
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.stream.Stream;
 
 /**
@@ -9,13 +10,44 @@ import java.util.stream.Stream;
  * @param here from before the others were asked, so each of its members is older than its report
  * @param hasQuorum whether a linearizable read passed first. This member has then applied all that
  *     was committed when the survey began
- * @param recentIndex what was committed between half an election timeout and a whole one ago
+ * @param recentIndex what a sound member must have stored. Before a step, that is an entry which
+ *     did not exist in the first survey. Otherwise it is what was committed between half an
+ *     election timeout and a whole one ago
  */
 public record Survey(Situation here, boolean hasQuorum, long recentIndex, Reports reports) {
 
     /** The reports of the other members, sorted by id so that a reason does not waver. */
     public Stream<Report.Running> others() {
         return here.others().stream().map(reports::of).filter(Objects::nonNull);
+    }
+
+    /** The highest index that any member knows to be committed. */
+    public long committedIndex() {
+        return others().mapToLong(Report.Running::index).reduce(here.own().index(), Math::max);
+    }
+
+    /** An index that no member has stored or committed yet, as far as this survey knows. */
+    public long nextIndex() {
+        return 1
+                + here.members().stream()
+                        .flatMapToLong(each -> storedIndex(each.id()).stream())
+                        .reduce(committedIndex(), Math::max);
+    }
+
+    /**
+     * How far a member has stored the log, by its own word or by a leader's. A commit index proves
+     * nothing, since it rises without a disk. Empty if nobody tells, which happens for an etcd, or
+     * for release 0.4.0 without the autopilot, under a leader that is one of these too.
+     */
+    public OptionalLong storedIndex(long id) {
+        Stream<Long> stored =
+                Stream.concat(Stream.of(here.storedIndexes()), others().map(Report.Running::stored))
+                        .filter(indexes -> indexes.containsKey(id))
+                        .map(indexes -> indexes.get(id));
+        // A member only applies what it has stored.
+        Stream<Long> applied =
+                pilots().filter(pilot -> pilot.memberId() == id).map(Report.Pilot::appliedIndex);
+        return Stream.concat(stored, applied).mapToLong(Long::longValue).max();
     }
 
     /** The same for their autopilots. */

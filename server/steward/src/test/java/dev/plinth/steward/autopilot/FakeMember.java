@@ -29,6 +29,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** A member of a {@link FakeCluster}: a real steward and autopilot on made-up controls. */
@@ -50,6 +51,7 @@ final class FakeMember implements Controls, Peers {
     long appliedIndex = 100_000;
     boolean isUp = true;
     boolean isEtcd;
+    boolean isDiskHung;
     boolean isLearner;
     boolean hasPinnedPages;
     long upSince;
@@ -162,7 +164,9 @@ final class FakeMember implements Controls, Peers {
                 own,
                 appliedIndex,
                 connected,
-                Map.of(),
+                cluster.members.stream()
+                        .filter(each -> each.id == id || cluster.leaderId == id)
+                        .collect(Collectors.toMap(each -> each.id, each -> each.appliedIndex)),
                 cluster.alarms,
                 space(),
                 compactedRevision,
@@ -175,6 +179,14 @@ final class FakeMember implements Controls, Peers {
     public CompletionStage<Boolean> confirmQuorum() {
         surveys++;
         return CompletableFuture.completedStage(true);
+    }
+
+    @Override
+    public CompletionStage<Void> probe() {
+        cluster.members.stream()
+                .filter(each -> each.isUp && !each.isDiskHung)
+                .forEach(each -> each.appliedIndex++);
+        return CompletableFuture.completedStage(null);
     }
 
     @Override

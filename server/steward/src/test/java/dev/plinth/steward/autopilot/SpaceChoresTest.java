@@ -119,6 +119,26 @@ class SpaceChoresTest {
     }
 
     @Test
+    void alarmOfALearnerThatDoesNotRespondIsLifted() {
+        FakeMember learner = cluster.addLearner(false);
+        learner.isUp = false;
+        cluster.raise(AlarmType.NOSPACE, learner.id);
+        cluster.pass(60);
+        assertThat(cluster.alarms).isEmpty();
+    }
+
+    @Test
+    void choreWaitsForAVoterWhoseDiskHangsAlthoughNobodyWrites() {
+        cluster.member(2).isDiskHung = true;
+        cluster.member(1).holds(900, 100);
+        cluster.pass(60);
+        assertThat(cluster.actions).isEmpty();
+        assertThat(cluster.member(1).notes())
+                .containsExactly(
+                        "holds back defragment: member m2 is catching up, or cannot store entries");
+    }
+
+    @Test
     void warningComesOncePerLevelAlthoughTheSizeWavers() {
         for (long used : new long[] {790, 810, 790, 810, 850, 910, 890, 910}) {
             first.holds(used, used);

@@ -37,6 +37,7 @@ class RejoinTest {
     private static final String OWN = "http://own:2380";
     private static final String SILENT = "http://silent:2380";
     private static final String HELPER = "http://helper:2380";
+    private static final String STILL_WAITS = "it neither joins nor gives up";
     private static final ClusterMember FORMER = member(1, "own", OWN, false);
 
     @TempDir private Path root = Path.of("");
@@ -47,6 +48,7 @@ class RejoinTest {
     private final List<Runnable> slowSteps = new ArrayList<>();
 
     private long now;
+    private boolean isUnknownToAll;
 
     private static ClusterMember member(long id, String name, String url, boolean isLearner) {
         return new ClusterMember(id, name, List.of(url), List.of(), isLearner);
@@ -54,6 +56,12 @@ class RejoinTest {
 
     private CompletableFuture<Peers.Response> send(
             String url, PeerRoute route, @Nullable String body, long timeoutNanos) {
+        if (isUnknownToAll) {
+            return CompletableFuture.completedFuture(
+                    route == PeerRoute.MEMBERS
+                            ? new Peers.Response(200, MemberJson.writeList(members))
+                            : new Peers.Response(503, Repairs.UNKNOWN + OWN));
+        }
         if (url.equals(HELPER) && (route == PeerRoute.MEMBERS || slowSteps.isEmpty())) {
             if (route == PeerRoute.REJOIN) {
                 members.add(member(3, "", OWN, true));
@@ -75,7 +83,7 @@ class RejoinTest {
         Files.createDirectories(dir.snap());
         Rejoin rejoin =
                 new Rejoin(
-                        new Rejoin.Cause("page 7 is damaged", null),
+                        new Rejoin.Cause("page 7 is damaged", null, false),
                         List.of(HELPER, SILENT),
                         this::send,
                         ConfigRules.conclude(
@@ -92,7 +100,7 @@ class RejoinTest {
             }
             now += TimeUnit.MILLISECONDS.toNanos(100);
         }
-        throw new AssertionError("it neither joins nor gives up");
+        throw new AssertionError(STILL_WAITS);
     }
 
     @Test
@@ -111,8 +119,9 @@ class RejoinTest {
         members.set(0, member(1, "own", OWN, isLearner));
         slowSteps.add(members::removeFirst);
         slowSteps.addAll(Collections.nCopies(1000, () -> {}));
-        assertThatThrownBy(this::rejoin).isInstanceOf(StartException.class);
+        assertThatThrownBy(this::rejoin).hasMessage(STILL_WAITS);
         slowSteps.clear();
+        now = 0;
 
         var _ = rejoin();
 
@@ -144,11 +153,21 @@ class RejoinTest {
     }
 
     @Test
-    void givesUpIfNobodyEverAddsIt() {
+    void waitsForAsLongAsAMemberMayStillAddIt() {
         for (int i = 0; i < 1000; i++) {
             slowSteps.add(() -> members.remove(FORMER));
         }
 
-        assertThatThrownBy(this::rejoin).isInstanceOf(StartException.class);
+        assertThatThrownBy(this::rejoin).hasMessage(STILL_WAITS);
+    }
+
+    @Test
+    void givesUpIfAllMembersSayThatTheyHaveNotRemovedIt() {
+        members.remove(FORMER);
+        isUnknownToAll = true;
+
+        assertThatThrownBy(this::rejoin)
+                .isInstanceOf(StartException.class)
+                .hasMessageContaining(Repairs.UNKNOWN);
     }
 }

@@ -2,18 +2,23 @@ package dev.plinth.steward.rules;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.api.etcdserverpb.AlarmMember;
+import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Reports;
+import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
 import dev.plinth.steward.survey.Surveys;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -95,7 +100,7 @@ class SafetyTest {
                     UDU   | m1 is down
                     UXU   | m1 is damaged
                     USU   | m1 is stopping
-                    UBU   | m1 is catching up
+                    UBU   | m1 is catching up, or cannot store entries
                     UUDD  | m2 is down
                     UXW   | ''
                     UDW   | m1 is down
@@ -116,7 +121,7 @@ class SafetyTest {
         "UUU, ''",
         "UUD, m2 is down",
         "UUW, m2 is down",
-        "UBU, m1 is catching up",
+        "UBU, 'm1 is catching up, or cannot store entries'",
         "USU, m1 is stopping",
         "UXU, m1 is damaged",
         "UUDu, m2 is down",
@@ -136,7 +141,7 @@ class SafetyTest {
     @CsvSource({
         "Uu, ''",
         "Ur, m1 is a replica",
-        "Ub, m1 is catching up",
+        "Ub, 'm1 is catching up, or cannot store entries'",
         "Ux, m1 is damaged",
         "Ud, m1 is down"
     })
@@ -149,6 +154,75 @@ class SafetyTest {
     void quorumIsOnlyLostWithVolumesThatAreKnownToBeGone(String pattern, boolean isLost) {
         Safety safety = safety(pattern);
         assertThat(safety.hasLostQuorum(safety.survey().here().own())).isEqualTo(isLost);
+    }
+
+    /** The survey of a follower, which only knows what the reports say. */
+    private static Safety atFollower(
+            String pattern, Map<Long, Long> storedAtLeader, long... suspects) {
+        Survey survey = safety(pattern).survey();
+        Situation here = survey.here();
+        Report.Running own = here.own();
+        Map<String, Report> reports = new TreeMap<>(survey.reports().byUrl());
+        reports.computeIfPresent(
+                "url1",
+                (_, it) ->
+                        it instanceof Report.Running leader
+                                ? leader.telling(storedAtLeader, List.of())
+                                : it);
+        Situation follower =
+                new Situation(
+                        new Report.Running(
+                                7,
+                                1,
+                                2,
+                                own.index(),
+                                own.members(),
+                                Set.of(),
+                                1,
+                                own.flags(),
+                                null),
+                        own.index(),
+                        here.connectedNanos(),
+                        Map.of(1L, own.index()),
+                        LongStream.of(suspects)
+                                .mapToObj(id ->
+                                        AlarmMember.newBuilder()
+                                                .setAlarm(AlarmType.CORRUPT)
+                                                .setMemberID(id)
+                                                .build())
+                                .toList(),
+                        here.space(),
+                        0,
+                        false,
+                        0,
+                        0);
+        return new Safety(new Survey(follower, true, own.index(), new Reports(reports)));
+    }
+
+    @Test
+    void etcdOnlyStandsInIfTheLeaderTellsThatItStores() {
+        Step stop = new Step.Stop();
+        assertThat(atFollower("UUE", Map.of(2L, 10L, 3L, 10L)).objection(stop)).isNull();
+        assertThat(atFollower("UUE", Map.of(2L, 10L, 3L, 9L)).objection(stop))
+                .startsWith("m2 is catching up");
+        assertThat(atFollower("UEE", Map.of()).objection(stop))
+                .isEqualTo(
+                        "only a leader that runs this release can tell whether m2 stores entries");
+        assertThat(atFollower("UEE", Map.of()).trouble(0)).isNull();
+    }
+
+    @Test
+    void suspectKeepsARepairWaitingButNoPod() {
+        Map<Long, Long> all = Map.of(2L, 10L, 3L, 10L, 4L, 10L, 5L, 10L);
+        Step restart = new Step.Restart();
+        assertThat(atFollower("XUU", all, 3).objection(restart))
+                .endsWith("m2 may have wrong keys (alarm CORRUPT)");
+        assertThat(atFollower("XUUUU", all, 2).objection(restart))
+                .startsWith("the leader m1 may have wrong keys");
+        assertThat(atFollower("XUUUU", all, 0).allows(restart)).isFalse();
+        assertThat(atFollower("XUUUU", all, 3).allows(restart)).isTrue();
+        assertThat(atFollower("XUU", all, 1).allows(restart)).isTrue();
+        assertThat(atFollower("UUU", all, 0).allows(new Step.Stop())).isTrue();
     }
 
     @Test

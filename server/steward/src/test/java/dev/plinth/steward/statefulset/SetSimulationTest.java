@@ -101,7 +101,8 @@ class SetSimulationTest {
         set.scale(1);
         set.settle();
         assertThat(set.voters()).containsExactly(0, 1, 2);
-        assertThat(set.reasons.get(set.leader())).endsWith("too few voters would be up");
+        assertThat(set.reasons.get(set.leader()))
+                .endsWith("too few voters would be up: db-0 is down");
     }
 
     @Test

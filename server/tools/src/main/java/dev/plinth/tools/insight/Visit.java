@@ -16,6 +16,7 @@ import dev.plinth.server.insight.InsightRequest;
 import dev.plinth.server.insight.MetricsPage;
 import dev.plinth.server.insight.Vitals;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.steward.survey.AutopilotStatus;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
@@ -26,6 +27,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -75,7 +77,7 @@ record Visit(
                 if (checkup.isReplica()) {
                     members = members(client, flags);
                 }
-                checkup = withKeyspaces(checkup, status, client, flags);
+                checkup = withMore(checkup, status, client, flags);
             }
             return new Visit(endpoint, checkup, "", false, members);
         } catch (CallFailure e) {
@@ -90,11 +92,17 @@ record Visit(
         }
     }
 
-    /** Adds the findings about the main store's keyspaces. */
-    private static Checkup withKeyspaces(
+    /** Adds the findings about the steward and the main store's keyspaces. */
+    private static Checkup withMore(
             Checkup checkup, StatusResponse status, EtcdClient client, ParsedFlags flags)
             throws CallFailure {
         List<Diagnosis> findings = new ArrayList<>(checkup.findings());
+        if (!flags.isOn("slow-calls")) {
+            findings.addAll(
+                    StewardFindings.of(
+                            stewardStatus(client, flags),
+                            MemberIds.text(status.getHeader().getMemberId())));
+        }
         if (Questions.keyspace(flags).isEmpty() && !flags.isOn("slow-calls")) {
             MemberReport report =
                     Questions.ask(
@@ -112,6 +120,21 @@ record Visit(
                 findings,
                 checkup.isReplica(),
                 checkup.slowCalls());
+    }
+
+    /** It waits for silent members, so it may time out at one that can be examined otherwise. */
+    private static @Nullable AutopilotStatus stewardStatus(EtcdClient client, ParsedFlags flags) {
+        try {
+            return Questions.askStore(
+                    client,
+                    flags,
+                    InsightCalls.AUTOPILOT_STATUS,
+                    Map.of(),
+                    Questions.deadline(flags, 0),
+                    AutopilotStatus.class);
+        } catch (CallFailure _) {
+            return null;
+        }
     }
 
     private static List<Member> members(EtcdClient client, ParsedFlags flags) throws CallFailure {

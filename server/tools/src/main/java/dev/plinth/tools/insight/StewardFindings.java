@@ -1,0 +1,49 @@
+package dev.plinth.tools.insight;
+
+import dev.plinth.server.insight.Diagnosis;
+import dev.plinth.server.insight.Diagnosis.Severity;
+import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.steward.survey.AutopilotStatus;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Shows what a member's automation holds back, and why. */
+final class StewardFindings {
+    private static final String TOPIC = "automation";
+
+    private StewardFindings() {}
+
+    /**
+     * The findings about one member. Its chores only get notes, since they also wait for harmless
+     * reasons.
+     *
+     * @param status null if the member has no steward
+     */
+    static List<Diagnosis> of(@Nullable AutopilotStatus status, String memberId) {
+        if (status == null) {
+            return List.of();
+        }
+        List<Diagnosis> findings = new ArrayList<>();
+        for (AutopilotStatus.Member member : status.members()) {
+            for (String note : member.id().equals(memberId) ? member.notes() : List.<String>of()) {
+                if (note.startsWith(AutopilotStatus.WAITS)) {
+                    findings.add(
+                            Diagnosis.of(
+                                    Severity.WARNING,
+                                    TOPIC,
+                                    SafeText.of(note.substring(AutopilotStatus.WAITS.length())),
+                                    "Remove that cause. The member then continues by itself."));
+                } else if (note.startsWith(AutopilotStatus.HOLDS_BACK)) {
+                    findings.add(
+                            Diagnosis.of(
+                                    Severity.NOTE,
+                                    TOPIC,
+                                    SafeText.of("the autopilot " + note),
+                                    ""));
+                }
+            }
+        }
+        return findings;
+    }
+}
