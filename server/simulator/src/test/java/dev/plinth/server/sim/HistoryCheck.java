@@ -203,6 +203,9 @@ public final class HistoryCheck {
         Map<ByteString, RegisterHistory> registers = new HashMap<>();
         List<Runnable> reads = new ArrayList<>();
         for (Operation operation : operations) {
+            if (operation.refusal == EtcdError.CORRUPT_CLUSTER) {
+                continue;
+            }
             if (operation.request instanceof PutRequest put && Workload.isRegister(put.getKey())) {
                 RegisterHistory register = registers.computeIfAbsent(put.getKey(), this::initial);
                 long value = number(put.getValue());

@@ -59,6 +59,9 @@ public final class StoreModel {
     /** The members that have raised the alarm NOSPACE. */
     private final Set<Long> full = new TreeSet<>();
 
+    /** The members that the alarm CORRUPT names. */
+    private final Set<Long> corrupt = new TreeSet<>();
+
     private long revision = 1;
     private long compacted = -1;
     private boolean hasChanged;
@@ -88,6 +91,7 @@ public final class StoreModel {
 
     void forgetAlarms() {
         full.clear();
+        corrupt.clear();
     }
 
     /** All changes so far, in order. */
@@ -121,6 +125,15 @@ public final class StoreModel {
     }
 
     private Message execute(InternalRaftRequest request) throws Refusal {
+        if (!corrupt.isEmpty()
+                && (request.hasPut()
+                        || request.hasDeleteRange()
+                        || request.hasTxn()
+                        || request.hasCompaction()
+                        || request.hasLeaseGrant()
+                        || request.hasLeaseRevoke())) {
+            throw new Refusal(EtcdError.CORRUPT_CLUSTER);
+        }
         if (!full.isEmpty()
                 && (request.hasPut() || request.hasLeaseGrant() || hasPut(request.getTxn()))) {
             throw new Refusal(EtcdError.NO_SPACE);
@@ -168,12 +181,14 @@ public final class StoreModel {
     /** Heartbeats, probes and changes of the catalog only list the alarms. */
     private Message alarm(AlarmRequest request) {
         if (request.getAction() != AlarmRequest.AlarmAction.GET
-                && request.getAlarm() != AlarmType.NOSPACE) {
+                && request.getAlarm() != AlarmType.NOSPACE
+                && request.getAlarm() != AlarmType.CORRUPT) {
             throw new Violation("log", "unexpected alarm " + Operation.oneLine(request));
         }
+        Set<Long> named = request.getAlarm() == AlarmType.CORRUPT ? corrupt : full;
         switch (request.getAction()) {
-            case ACTIVATE -> full.add(request.getMemberID());
-            case DEACTIVATE -> full.remove(request.getMemberID());
+            case ACTIVATE -> named.add(request.getMemberID());
+            case DEACTIVATE -> named.remove(request.getMemberID());
             default -> {}
         }
         return AlarmResponse.getDefaultInstance();

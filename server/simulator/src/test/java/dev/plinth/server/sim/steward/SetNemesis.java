@@ -23,7 +23,8 @@ import java.util.random.RandomGenerator;
 
 /**
  * What happens to a StatefulSet beside the faults of the {@link Nemesis}: it is scaled, pods are
- * deleted, volumes are lost or damaged, and the API server is away. It also is that API server.
+ * deleted, volumes are lost or damaged, disks hang, keys are wrong, and the API server is away. It
+ * also is that API server.
  */
 final class SetNemesis implements Kubernetes.Api {
     private static final int PAGE_BYTES = 4096;
@@ -79,7 +80,7 @@ final class SetNemesis implements Kubernetes.Api {
             return;
         }
         SimulatedPod victim = running.get(random.nextInt(running.size()));
-        int fault = random.nextInt(12);
+        int fault = random.nextInt(14);
         boolean needsSet = fault < 2 || (fault >= 5 && fault <= 7);
         switch (needsSet && !world.isStatefulSet ? -1 : fault) {
             case 0, 1 -> {
@@ -99,6 +100,8 @@ final class SetNemesis implements Kubernetes.Api {
                     victim.loseVolume();
                 }
             }
+            case 12 -> hang(victim, random.nextLong(25 * SimulationOptions.SECOND));
+            case 13 -> world.wrongKeys.strike(victim, random.nextInt(4) != 0);
             default -> {
                 if (victim.slot.isUp() && mayHurt(victim, 20)) {
                     damage(victim);
@@ -129,7 +132,13 @@ final class SetNemesis implements Kubernetes.Api {
         return world.hasIntactMajorityWithout(victim) || random.nextInt(oddsOfTooMuch) == 0;
     }
 
-    private void damage(SimulatedPod victim) {
+    /** Lets a pod's disk hang. The member notices that only when it has something to store. */
+    void hang(SimulatedPod victim, long nanos) {
+        time.tell(() -> "%s: its disk hangs for %.3f s".formatted(victim.name, nanos / 1e9));
+        victim.disk.hang(nanos);
+    }
+
+    void damage(SimulatedPod victim) {
 
         DataDir dir = victim.slot.up().opened().around().dir();
         int kind = random.nextInt(6);

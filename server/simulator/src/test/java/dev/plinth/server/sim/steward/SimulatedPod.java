@@ -1,5 +1,8 @@
 package dev.plinth.server.sim.steward;
 
+import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.raft.Message;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.extension.OpenedMember;
@@ -7,7 +10,9 @@ import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.config.ConfigException;
 import dev.plinth.server.shared.lifecycle.StartException;
@@ -54,6 +59,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
 
     final SimulatedMember slot;
     final String name;
+    final HangingDisk disk;
     private final StewardSimulation world;
     private final Timeline time;
     private final RandomGenerator random;
@@ -73,6 +79,10 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     private boolean isDeleted;
     private long restartAt;
     private long startedAt;
+    private @Nullable BackendQuota quota;
+
+    /** Whether the cluster has removed a member of this process for a repair. */
+    private boolean isRemoved;
 
     /** The member on the volume; 0 if it is empty. */
     long volumeId;
@@ -80,7 +90,8 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     /** Whether its files were changed, whether it has noticed or not. */
     boolean isInjured;
 
-    SimulatedPod(StewardSimulation world, SimulatedMember slot, String name) {
+    SimulatedPod(StewardSimulation world, SimulatedMember slot, HangingDisk disk, String name) {
+        this.disk = disk;
         this.world = world;
         this.time = world.time;
         this.slot = slot;
@@ -115,6 +126,35 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     /** Whether the running member has met damage. */
     boolean knowsOfDamage() {
         return slot.up().member().damage() != null || slot.up().opened().pageDamage().pages() > 0;
+    }
+
+    /** Whether its report gives a reason for a step that it holds back. */
+    boolean saysWhyItWaits() {
+        String report =
+                Objects.requireNonNull(routes).respond(PeerRoute.STATE, "", "").join().text();
+        return report.contains("\"waits\":[\"");
+    }
+
+    /** Proposes a request about alarms at the running member. It may be lost. */
+    void alarm(AlarmRequest.AlarmAction action, AlarmType type, long memberId) {
+        AlarmRequest request =
+                AlarmRequest.newBuilder()
+                        .setAction(action)
+                        .setAlarm(type)
+                        .setMemberID(memberId)
+                        .build();
+        slot.call(
+                slot.life(),
+                () ->
+                        new OwnProposals(slot.up().member())
+                                .propose(InternalRaftRequest.ALARM_FIELD_NUMBER, request, _ -> {}));
+    }
+
+    /** Takes away the quota that the running member's steward sees, or brings it back. */
+    void giveRoom(boolean hasRoom) {
+        if (quota != null) {
+            quota.limitTo(hasRoom ? -1 : QUOTA_BYTES);
+        }
     }
 
     // --- the kubelet ---
@@ -259,6 +299,9 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
             start.run();
         } catch (StartException | IOException | PowerLossException e) {
             time.tell(() -> name + ": exits: " + e.getMessage());
+            if (isRemoved && e instanceof StartException refusal && refusal.getCause() == null) {
+                world.steps.violated("stranded", name + " exits in the middle of its repair");
+            }
             kill(SimulatedMember.End.POWER_LOSS);
         }
     }
@@ -271,6 +314,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         if (cluster != null) {
             world.steps.replacesFiles(this, cluster);
             volumeId = cluster.identity().memberId();
+            isRemoved = false;
             isInjured = false;
         }
         slot.open(cluster);
@@ -295,7 +339,8 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     private void attach() {
         WholeMember member = slot.up();
         OpenedMember real = member.opened();
-        BackendQuota quota = new BackendQuota(QUOTA_BYTES, () -> real.backend().get().sizeBytes());
+        world.wrongKeys.attach(this);
+        quota = new BackendQuota(QUOTA_BYTES, () -> real.backend().get().sizeBytes());
         OpenedMember opened =
                 new OpenedMember(
                         real.around(),
@@ -364,6 +409,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     @Override
     public void removed() {
         if (process().removed()) {
+            isRemoved = !world.isStatefulSet;
             startAgain();
         } else {
             // The exit code is 0, so a service manager does not start it again.
@@ -374,11 +420,13 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     @Override
     public void ended() {
         epoch++;
+        disk.end();
         routes = null;
         departure = null;
         arrival = null;
         if (!isStartingAgain || isDeleted) {
             process = null;
+            isRemoved = false;
             restartAt = time.now() + random.nextLong(RESTART_NANOS_MAX);
             slot.enroll(!isDeleted);
         }

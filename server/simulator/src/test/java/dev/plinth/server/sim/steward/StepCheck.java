@@ -31,11 +31,15 @@ final class StepCheck {
      * A pod at one moment.
      *
      * @param runningId 0 if it runs no member
+     * @param isHung whether its disk has hung for so long that a steward must have noticed
      * @param volumeId 0 if its volume is empty
      */
-    record Sighting(long at, long runningId, boolean isDamaged, long volumeId) {
-        static final Sighting NONE = new Sighting(0, 0, false, -1);
+    record Sighting(long at, long runningId, boolean isDamaged, boolean isHung, long volumeId) {
+        static final Sighting NONE = new Sighting(0, 0, false, false, -1);
     }
+
+    /** A steward's proof that a disk works must be younger than this. */
+    static final long HUNG_NANOS = 10 * SimulationOptions.SECOND;
 
     /** Nobody may act on older news. */
     private static final long SIGHTING_NANOS_MAX = 7 * SimulationOptions.SECOND;
@@ -81,6 +85,7 @@ final class StepCheck {
                 world.time.now(),
                 isUp ? pod.slot.memberId() : 0,
                 isUp && pod.knowsOfDamage(),
+                pod.disk.hungNanos() >= HUNG_NANOS,
                 pod.volumeId);
     }
 
@@ -117,6 +122,23 @@ final class StepCheck {
                 .toList();
     }
 
+    /**
+     * The voters that a step can rely on to store entries and, if asked, to have the right keys.
+     */
+    private List<SimulatedPod> standIns(
+            SimulatedPod by, List<ClusterMember> voters, boolean needsKeys) {
+        // A member that lacks entries is in no quorum, so nothing is lost if it goes.
+        boolean isInQuorum = by.slot.record().isDurable(world.committed.last());
+        return able(
+                by,
+                voters.stream()
+                        .filter(voter -> !(isInQuorum && seen(by, voter).isHung()))
+                        .filter(voter ->
+                                !(needsKeys && world.wrongKeys.isKnownWrong(by, voter.id())))
+                        .toList(),
+                true);
+    }
+
     private void removes(SimulatedPod by, long id) {
         ClusterMember member = world.cluster().members().get(id);
         if (member == null) {
@@ -131,7 +153,7 @@ final class StepCheck {
                     by.name + " removes " + pod.name + ", which has its data and should stay");
         }
         List<ClusterMember> left = votersExcept(id);
-        List<SimulatedPod> able = able(by, left, !isLost);
+        List<SimulatedPod> able = isLost ? able(by, left, false) : standIns(by, left, true);
         if (2 * able.size() <= left.size()) {
             violated(
                     "quorum",
@@ -173,7 +195,7 @@ final class StepCheck {
     /** A damaged member stops for its repair. */
     void restarts(SimulatedPod pod) {
         count("restart");
-        requireSpare(pod, "restarts");
+        requireSpare(pod, "restarts", true);
     }
 
     /** A deleted pod stops. It need not wait if that cannot keep a quorum. */
@@ -183,20 +205,20 @@ final class StepCheck {
         boolean isVoter = votersExcept(pod.volumeId).size() < voters.size();
         if (isVoter
                 && voters.size() > 2
-                && pod.slot.isLeader()
+                && (pod.slot.isLeader() || world.lasting.isActive())
                 && !world.wasUnwanted(pod)
                 && world.api.wasUp()
                 && 2 * able(pod, voters, false).size() > voters.size()) {
-            requireSpare(pod, "stops");
+            requireSpare(pod, "stops", false);
         }
     }
 
-    private void requireSpare(SimulatedPod pod, String verb) {
+    private void requireSpare(SimulatedPod pod, String verb, boolean needsKeys) {
         List<ClusterMember> others = votersExcept(pod.volumeId);
         // A member that is cut off cannot know of the last change, so one voter more or less is
         // fine.
         boolean isUpToDate = pod.slot.up().view().confState().equals(world.cluster().confState());
-        if (isUpToDate && 2 * able(pod, others, true).size() <= votersExcept(0).size()) {
+        if (isUpToDate && 2 * standIns(pod, others, needsKeys).size() <= votersExcept(0).size()) {
             violated(
                     "quorum", pod.name + " " + verb + " although the others are no sound majority");
         }
@@ -256,6 +278,9 @@ final class StepCheck {
             public CompletionStage<List<ClusterMember>> remove(long id) {
                 removes(by, id);
                 ClusterMember member = world.cluster().members().get(id);
+                if (member != null) {
+                    world.lasting.removing(by, world.podAt(member.peerUrls().getFirst()));
+                }
                 CompletionStage<List<ClusterMember>> result =
                         change(by, "remove", () -> calls.remove(id));
                 if (member != null) {
@@ -298,11 +323,10 @@ final class StepCheck {
 
     private void requireIntact(SimulatedPod by, long id, String verb) {
         ClusterMember member = world.cluster().members().get(id);
-        if (member != null && able(by, List.of(member), true).isEmpty()) {
+        if (member != null && standIns(by, List.of(member), true).isEmpty()) {
             violated(
                     "quorum",
-                    "%s %s %s, which is down or damaged"
-                            .formatted(by.name, verb, member.peerUrls()));
+                    "%s %s %s, which is not sound".formatted(by.name, verb, member.peerUrls()));
         }
     }
 }

@@ -2,6 +2,8 @@ package dev.plinth.server.sim.steward;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.plinth.api.etcdserverpb.AlarmMember;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.LogLevel;
 import dev.plinth.server.shared.observe.LogSink;
@@ -39,7 +41,8 @@ import org.jspecify.annotations.Nullable;
  * One run of a StatefulSet of complete members, from empty volumes on, with automatic repair and
  * the autopilot. It serves clients under the faults of both nemeses, and {@link StepCheck} watches
  * each step. Afterwards the set must heal by itself, unless the faults have left no intact
- * majority. In any case, no acknowledged write may be lost.
+ * majority. If it has healed, {@link LastingFaults} follow. In any case, no acknowledged write may
+ * be lost.
  *
  * <p>Or the members run on machines, with {@code --initial-cluster}. Nobody replaces a lost volume
  * there or scales the cluster, so only repairs change it.
@@ -52,6 +55,9 @@ public final class StewardSimulation {
 
     private static final long HEAL_NANOS = 400 * SimulationOptions.SECOND;
     private static final long KUBELET_NANOS = 100 * SimulationOptions.MILLI;
+
+    /** How many lasting faults follow the nemeses, one after the other. */
+    private static final int ROUNDS = 2;
 
     /** Long enough for a pass of the scrub. */
     private static final long SCRUB_NANOS = 4 * SimulationOptions.SECOND;
@@ -72,10 +78,13 @@ public final class StewardSimulation {
     final SimulatedPeerPorts peers;
     final StepCheck steps = new StepCheck(this);
     final SetNemesis api;
+    final WrongKeys wrongKeys = new WrongKeys(this);
+    final LastingFaults lasting;
     private final @Nullable Consumer<String> trace;
     private final SimulatedMember[] slots = new SimulatedMember[VOTERS_MAX + 1];
     private final long[] unwantedAt = new long[slots.length];
     private final History history = new History(committed);
+    private long disarmAt;
 
     /**
      * @param trace receives the readable trace, with the stewards' logs; null for none
@@ -86,19 +95,16 @@ public final class StewardSimulation {
         this.trace = trace;
         this.time = new Timeline(trace);
         this.api = new SetNemesis(this);
+        this.lasting = new LastingFaults(this);
         this.peers = new SimulatedPeerPorts(this);
         SimulatedNetwork[] later = new SimulatedNetwork[1];
         for (int i = 0; i < slots.length; i++) {
+            int own = i;
+            HangingDisk disk = new HangingDisk(time, nanos -> slots[own].hangNextSync(nanos));
             slots[i] =
                     new SimulatedMember(
-                            i,
-                            time,
-                            options,
-                            (index, _) -> flags(index),
-                            later,
-                            committed,
-                            log -> log);
-            pods.add(new SimulatedPod(this, slots[i], name(i)));
+                            i, time, options, (index, _) -> flags(index), later, committed, disk);
+            pods.add(new SimulatedPod(this, slots[i], disk, name(i)));
         }
         this.network = new SimulatedNetwork(time, options, slots);
         later[0] = network;
@@ -195,6 +201,8 @@ public final class StewardSimulation {
             pod.follow(isWanted(pod));
         }
         steps.look();
+        wrongKeys.look();
+        lasting.look();
         time.after(KUBELET_NANOS, this::kubelet);
     }
 
@@ -220,6 +228,10 @@ public final class StewardSimulation {
             api.stop();
             clients.forEach(SimulatedClient::stop);
             boolean hasHealed = heal();
+            for (int round = 0; round < ROUNDS && hasHealed; round++) {
+                lasting.round();
+                hasHealed = heal();
+            }
             steps.count(hasHealed ? "healed" : "beyond repair");
             check(hasHealed);
             return new Totals(time.hash(), history.answered(), steps.counts());
@@ -281,19 +293,39 @@ public final class StewardSimulation {
      */
     private boolean isSettled() {
         return cluster().members().size() == api.voters + api.replicas
+                && !wrongKeys.isRaised()
                 && wantedPods()
                         .allMatch(pod -> {
                             ClusterMember member = cluster().members().get(pod.volumeId);
                             return member != null
                                     && member.isLearner() == pod.isReplica()
                                     && pod.slot.isUp()
+                                    && !pod.disk.hangs()
                                     && !pod.knowsOfDamage();
                         });
+    }
+
+    /** What an operator does about an alarm. It is repeated, because a proposal may be lost. */
+    private void disarm() {
+        if (time.now() < disarmAt) {
+            return;
+        }
+        disarmAt = time.now() + SimulationOptions.SECOND;
+        for (SimulatedPod pod : pods) {
+            for (AlarmMember alarm :
+                    pod.slot.isUp()
+                            ? pod.slot.opened().alarms().active()
+                            : List.<AlarmMember>of()) {
+                pod.alarm(
+                        AlarmRequest.AlarmAction.DEACTIVATE, alarm.getAlarm(), alarm.getMemberID());
+            }
+        }
     }
 
     private void await(String what, BooleanSupplier condition) {
         long limit = time.now() + HEAL_NANOS;
         while (!condition.getAsBoolean()) {
+            disarm();
             if (time.now() > limit) {
                 pods.forEach(pod -> time.tell(pod.slot::state));
                 throw new Violation("liveness", "not within the limit: " + what);
@@ -310,11 +342,28 @@ public final class StewardSimulation {
         }
     }
 
+    /** Whether a seed runs in a StatefulSet, unless its caller decides that. */
+    static boolean isStatefulSet(long seed) {
+        return seed % 3 != 0;
+    }
+
+    /**
+     * Runs one seed, in a StatefulSet or on machines.
+     *
+     * @return the simulated time, in nanoseconds
+     * @throws Violation the first one
+     */
+    public static long runSeed(long seed) {
+        StewardSimulation simulation = new StewardSimulation(seed, isStatefulSet(seed), null);
+        var _ = simulation.run();
+        return simulation.time.now();
+    }
+
     /** The first violation among {@code count} seeds, with its seed, or an empty string. */
     public static String firstViolation(long first, int count) {
         for (long seed = first; seed < first + count; seed++) {
             try {
-                var _ = new StewardSimulation(seed, true, null).run();
+                var _ = runSeed(seed);
             } catch (Violation e) {
                 return "seed " + seed + ": " + e.getMessage();
             }

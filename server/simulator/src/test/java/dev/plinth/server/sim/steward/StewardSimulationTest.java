@@ -1,15 +1,23 @@
 package dev.plinth.server.sim.steward;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.plinth.server.replication.reconfiguration.CorruptionHandover;
 import dev.plinth.server.sim.MutantLoader;
 import dev.plinth.server.sim.PlantedBug;
 import dev.plinth.server.sim.ServerSimulationCampaign;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.snapshot.PinnedStates;
+import dev.plinth.steward.Steward;
+import dev.plinth.steward.repair.Rejoin;
+import dev.plinth.steward.repair.Repairs;
 import dev.plinth.steward.rules.Safety;
+import dev.plinth.steward.survey.Survey;
 import dev.plinth.walio.peers.Sizes;
 import java.io.IOException;
+import java.lang.classfile.CodeBuilder;
 import java.lang.classfile.CodeTransform;
 import java.lang.constant.ClassDesc;
 import java.lang.constant.ConstantDescs;
@@ -17,7 +25,10 @@ import java.lang.constant.MethodTypeDesc;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.OptionalLong;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.junit.jupiter.api.AfterAll;
@@ -29,8 +40,9 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Runs a few seeds in each build. {@code -Dplinth.steward.sim.seeds=N} runs more, and {@code
- * -Dplinth.steward.sim.seed=N} writes the trace of one to {@code target}; add {@code
- * -Dplinth.steward.sim.machines=true} for a run without a StatefulSet.
+ * -Dplinth.steward.sim.seed=N} writes the trace of one to {@code target}; {@code
+ * -Dplinth.steward.sim.machines=true} or {@code false} overrides whether it runs without a
+ * StatefulSet.
  */
 class StewardSimulationTest {
     private static final long FIRST = Long.getLong("plinth.steward.sim.first", 3);
@@ -41,7 +53,9 @@ class StewardSimulationTest {
     enum Bug {
         /** A damaged or stalled voter stands in for another one. */
         DAMAGED_COUNTS_AS_SOUND(
+                Safety.class.getName(),
                 "isSound",
+                "quorum|removal|last copy",
                 PlantedBug.atStart(code ->
                         code.aload(0)
                                 .aload(1)
@@ -54,11 +68,17 @@ class StewardSimulationTest {
                                 .ireturn())),
 
         /** The member in question counts as one of those that remain. */
-        COUNTS_THE_REMOVED_MEMBER("count", PlantedBug.atStart(code -> code.lconst_0().lstore(1))),
+        COUNTS_THE_REMOVED_MEMBER(
+                Safety.class.getName(),
+                "count",
+                "quorum|removal|last copy",
+                PlantedBug.atStart(code -> code.lconst_0().lstore(1))),
 
-        /** A pod that does not respond has lost its data. */
+        /** A pod that does not respond has lost its data. Such pods do not even form a cluster. */
         SILENCE_COUNTS_AS_LOSS(
+                Safety.class.getName(),
                 "isLost",
+                "liveness",
                 PlantedBug.atStart(code ->
                         code.aload(0)
                                 .aload(1)
@@ -70,13 +90,84 @@ class StewardSimulationTest {
                                                 type(ClusterMember.class)))
                                 .iconst_1()
                                 .ixor()
-                                .ireturn()));
+                                .ireturn())),
+        /** What is committed proves a working disk, also in an idle cluster. */
+        NO_PROBE(
+                "dev.plinth.steward.Probe",
+                "required",
+                "quorum",
+                PlantedBug.atStart(code ->
+                        code.aload(0)
+                                .invokevirtual(
+                                        ClassDesc.of("dev.plinth.steward.Probe"),
+                                        "committedIndex",
+                                        MethodTypeDesc.of(ConstantDescs.CD_long))
+                                .lreturn())),
+        /** Nobody asks what a member has stored, so its commit index counts. */
+        COMMITTED_COUNTS_AS_STORED(
+                Survey.class.getName(),
+                "storedIndex",
+                "quorum",
+                PlantedBug.atStart(code ->
+                        code.aload(0)
+                                .invokevirtual(
+                                        type(Survey.class),
+                                        "committedIndex",
+                                        MethodTypeDesc.of(ConstantDescs.CD_long))
+                                .invokestatic(
+                                        type(OptionalLong.class),
+                                        "of",
+                                        MethodTypeDesc.of(
+                                                type(OptionalLong.class), ConstantDescs.CD_long))
+                                .areturn())),
+        /** The rules ignore the alarm CORRUPT. */
+        SUSPECT_COUNTS_AS_SOUND(
+                Safety.class.getName(), "isSuspect", "quorum|wrong keys", returns(false)),
+        /** A leader sends its database whatever the alarm says. */
+        SUSPECT_SENDS_SNAPSHOTS(
+                PinnedStates.class.getName(),
+                "refuseIfSuspect",
+                "wrong keys",
+                PlantedBug.atStart(CodeBuilder::return_)),
+        /** A leader that the alarm names stays. */
+        SUSPECT_LEADS(CorruptionHandover.class.getName(), "mustGo", "leader", returns(false)),
+        /** The helper forgets a repair although its removal may still be committed. */
+        LATE_REMOVAL_IS_FORGOTTEN(
+                Repairs.class.getName(), "isSettled", "liveness|stranded", returns(true)),
+        /** A removed member exits if it is not added again in time. */
+        REMOVED_MEMBER_GIVES_UP(Rejoin.class.getName(), "mayBeAdded", "stranded", returns(false)),
+        /** The alarm NOSPACE of a dead learner stays. */
+        DEAD_LEARNER_KEEPS_ITS_ALARM(
+                "dev.plinth.steward.autopilot.AlarmLifting",
+                "isSilentLearner",
+                "liveness",
+                returns(false)),
+        /** A repair waits, and the member's report does not say why. */
+        WAITS_IN_SILENCE(
+                Steward.class.getName(),
+                "waits",
+                "silence",
+                PlantedBug.atStart(code ->
+                        code.invokestatic(
+                                        ConstantDescs.CD_List,
+                                        "of",
+                                        MethodTypeDesc.of(ConstantDescs.CD_List),
+                                        true)
+                                .areturn()));
 
         @SuppressWarnings("ImmutableEnumChecker") // never changed
         private final PlantedBug.Change change;
 
-        Bug(String method, CodeTransform code) {
-            this.change = new PlantedBug.Change(Safety.class.getName(), method, code);
+        /** The checks that may find it, as a regular expression. */
+        private final String checks;
+
+        Bug(String className, String method, String checks, CodeTransform code) {
+            this.change = new PlantedBug.Change(className, method, code);
+            this.checks = checks;
+        }
+
+        private static CodeTransform returns(boolean value) {
+            return PlantedBug.atStart(code -> code.loadConstant(value ? 1 : 0).ireturn());
         }
 
         private static ClassDesc type(Class<?> type) {
@@ -115,8 +206,15 @@ class StewardSimulationTest {
 
     @Test
     void repairOnMachinesEndsAlthoughItsHelperFails() {
-        SortedMap<String, Integer> steps = run(false, FIRST, Math.ceilDiv(SEEDS, 2));
-        assertThat(steps).containsKeys("helper fails", "repair", "healed");
+        int seeds = Math.ceilDiv(SEEDS, 2);
+        List<String> wanted = List.of("helper fails", "repair", "healed");
+        Set<String> seen = new HashSet<>(run(false, FIRST, seeds).keySet());
+        // What a seed does changes with the members' code, so it may take a few more.
+        for (int more = 0; more < 10 && !seen.containsAll(wanted); more++) {
+            seen.addAll(run(false, FIRST + seeds + more, 1).keySet());
+        }
+
+        assertThat(seen).containsAll(wanted);
     }
 
     @Test
@@ -144,11 +242,15 @@ class StewardSimulationTest {
         assertThat(new MutantLoader(List.of(bug.change)).takesEffect(bug.change)).isTrue();
     }
 
-    /** Each bug runs in its own copy of all classes, which is slow to warm up. */
+    /**
+     * Each bug runs in its own copy of all classes, which is slow to warm up. {@code
+     * -Dplinth.steward.sim.bug=REGEX} chooses some.
+     */
     @ParameterizedTest
     @EnumSource
     @EnabledIfSystemProperty(named = "plinth.server.sim.bugs", matches = ".*")
     void plantedBugIsFound(Bug bug) throws ReflectiveOperationException {
+        assumeTrue(bug.name().matches(System.getProperty("plinth.steward.sim.bug", ".*")));
         Object violation =
                 new MutantLoader(List.of(bug.change))
                         .loadClass(StewardSimulation.class.getName())
@@ -158,21 +260,23 @@ class StewardSimulationTest {
                                 FIRST,
                                 Integer.getInteger("plinth.server.sim.bug.seeds", 400));
         System.out.println(bug + ": " + violation);
-        // Pods that take each other's silence for a loss do not even form a cluster.
-        String checks = bug == Bug.SILENCE_COUNTS_AS_LOSS ? "liveness" : "quorum|removal|last copy";
-        assertThat((String) violation).matches("seed \\d+: (" + checks + "): .*");
+
+        assertThat((String) violation).matches("seed \\d+: (" + bug.checks + "): .*");
     }
 
     @Test
     @EnabledIfSystemProperty(named = "plinth.steward.sim.seed", matches = "\\d+")
     void replay() throws IOException {
         long seed = Long.getLong("plinth.steward.sim.seed");
+        String machines = System.getProperty("plinth.steward.sim.machines");
         List<String> trace = new ArrayList<>();
         try {
             trace.add(
                     new StewardSimulation(
                                     seed,
-                                    !Boolean.getBoolean("plinth.steward.sim.machines"),
+                                    machines == null
+                                            ? StewardSimulation.isStatefulSet(seed)
+                                            : !Boolean.parseBoolean(machines),
                                     trace::add)
                             .run()
                             .toString());
