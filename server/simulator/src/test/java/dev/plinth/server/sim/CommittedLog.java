@@ -18,8 +18,8 @@ public final class CommittedLog {
      *
      * @param request the decoded request; null for raft's own entries
      */
-    record Committed(Entry entry, @Nullable InternalRaftRequest request) {
-        long index() {
+    public record Committed(Entry entry, @Nullable InternalRaftRequest request) {
+        public long index() {
             return entry.index();
         }
     }
@@ -42,7 +42,7 @@ public final class CommittedLog {
         electedNanos.putIfAbsent(term, now);
     }
 
-    boolean isNewestLeader(long term) {
+    public boolean isNewestLeader(long term) {
         return electedNanos.higherKey(term) == null;
     }
 
@@ -155,7 +155,7 @@ public final class CommittedLog {
     }
 
     /** All entries in order. Throws if no member has applied one in between. */
-    List<Committed> all() {
+    public List<Committed> all() {
         long expected = 1;
         for (long index : entries.keySet()) {
             if (index != expected++) {

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A client's request and its outcome. */
 public final class Operation {
-    static final long NEVER = Long.MAX_VALUE;
+    public static final long NEVER = Long.MAX_VALUE;
 
     enum Kind {
         PUT,
@@ -76,8 +76,22 @@ public final class Operation {
         };
     }
 
-    boolean isAnswered() {
+    public boolean isAnswered() {
         return end != NEVER;
+    }
+
+    /** Whether it has a response that is no refusal. */
+    public boolean isSuccessful() {
+        return response != null;
+    }
+
+    public long revision() {
+        return revision;
+    }
+
+    /** How long the response took; {@link #NEVER} if there is none. */
+    public long nanos() {
+        return isAnswered() ? end - begin : NEVER;
     }
 
     @Override

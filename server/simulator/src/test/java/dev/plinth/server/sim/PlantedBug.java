@@ -5,6 +5,7 @@ import dev.plinth.server.replication.consensus.SnapshotKeeper;
 import dev.plinth.server.replication.consensus.WalWriter;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.shared.agent.Agent;
+import dev.plinth.server.sim.availability.TwinSimulation;
 import dev.plinth.walio.io.DiskFile;
 import java.lang.classfile.CodeBuilder;
 import java.lang.classfile.CodeElement;

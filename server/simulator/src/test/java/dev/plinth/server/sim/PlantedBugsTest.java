@@ -2,6 +2,7 @@ package dev.plinth.server.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.sim.availability.TwinSimulation;
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.stream.Stream;

@@ -2,6 +2,9 @@ package dev.plinth.server.sim;
 
 import dev.plinth.server.sim.SimulatedMember.End;
 import dev.plinth.server.sim.SimulatedMember.LogChange;
+import dev.plinth.server.sim.availability.LastingFaults;
+import dev.plinth.server.sim.availability.ProgressCheck;
+import dev.plinth.server.sim.backup.SimulatedBackups;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -107,13 +107,13 @@ public final class SimulatedClient {
     }
 
     /** Sends a request beside the client's own sequence. The operation will show its outcome. */
-    void send(Operation operation, StoreSlot member) {
+    public void send(Operation operation, StoreSlot member) {
         StoreSlot asked = operation.kind == Operation.Kind.RENEW ? leaderAsSeenBy(member) : member;
         history.began(operation);
         asked.call(asked.life(), () -> execute(operation, asked));
     }
 
-    int number() {
+    public int number() {
         return number;
     }
 

@@ -343,7 +343,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     /** Ends a pause before its time. */
-    void resumeNow() {
+    public void resumeNow() {
         pausedUntil = Math.min(pausedUntil, time.now());
         resume();
     }
@@ -388,7 +388,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     /** Makes every sync of the log hang from now on, or lets them go on. */
-    void setDiskHung(boolean isHung) {
+    public void setDiskHung(boolean isHung) {
         isDiskHung = isHung;
     }
 

@@ -189,7 +189,7 @@ public final class SimulatedNetwork {
     }
 
     /** From now on, every message arrives once and in order. */
-    void heal() {
+    public void heal() {
         triggers.clear();
         isFaulty = false;
         for (boolean[] row : cut) {
@@ -205,12 +205,12 @@ public final class SimulatedNetwork {
     }
 
     /** Cuts or restores one direction between two slots. */
-    void setCut(int from, int to, boolean isCut) {
+    public void setCut(int from, int to, boolean isCut) {
         cut[from][to] = isCut;
     }
 
     /** Slows down all links towards a slot. Messages that are on their way keep their speed. */
-    void slowDownTowards(int to, SlowLink link) {
+    public void slowDownTowards(int to, SlowLink link) {
         for (SlowLink[] row : slowLinks) {
             row[to] = link;
         }

@@ -1,6 +1,7 @@
 package dev.plinth.server.sim;
 
 import dev.plinth.server.boot.WholeMember.Limits;
+import dev.plinth.server.sim.availability.TwinSimulation;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
@@ -141,7 +142,7 @@ public record SimulationOptions(
     }
 
     /** The options of a {@link TwinSimulation}, whose schedule has all its faults. */
-    static SimulationOptions forTwin(long seed, boolean isOneRoundTrip) {
+    public static SimulationOptions forTwin(long seed, boolean isOneRoundTrip) {
         RandomGenerator random = generator(seed, 0);
         return new SimulationOptions(
                 seed,

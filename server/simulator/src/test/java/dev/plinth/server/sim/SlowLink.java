@@ -8,23 +8,23 @@ package dev.plinth.server.sim;
  * @param lagNanos added to messages with entries
  * @param bytesPerSecond the rate of messages with entries; 0 for no limit
  */
-record SlowLink(long delayNanos, long lagNanos, long bytesPerSecond) {
-    static final SlowLink NONE = new SlowLink(0, 0, 0);
+public record SlowLink(long delayNanos, long lagNanos, long bytesPerSecond) {
+    public static final SlowLink NONE = new SlowLink(0, 0, 0);
 
-    static SlowLink delayed(long nanos) {
+    public static SlowLink delayed(long nanos) {
         return new SlowLink(nanos, 0, 0);
     }
 
-    static SlowLink lagging(long nanos) {
+    public static SlowLink lagging(long nanos) {
         return new SlowLink(0, nanos, 0);
     }
 
-    static SlowLink limited(long bytesPerSecond) {
+    public static SlowLink limited(long bytesPerSecond) {
         return new SlowLink(0, 0, bytesPerSecond);
     }
 
     /** How long entries of this size occupy the link. */
-    long transferNanos(long bytes) {
+    public long transferNanos(long bytes) {
         return bytesPerSecond == 0 ? 0 : bytes * SimulationOptions.SECOND / bytesPerSecond;
     }
 

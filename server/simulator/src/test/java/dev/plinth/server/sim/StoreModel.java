@@ -47,7 +47,7 @@ public final class StoreModel {
             long revision, ByteString key, @Nullable KeyValue pair, @Nullable KeyValue previous) {}
 
     /** The result of a request: a response or a refusal. */
-    record Outcome(long revision, @Nullable Message answer, @Nullable EtcdError refusal) {}
+    public record Outcome(long revision, @Nullable Message answer, @Nullable EtcdError refusal) {}
 
     private final long minTtlSeconds;
     private final TreeMap<ByteString, List<Version>> history =
@@ -73,7 +73,7 @@ public final class StoreModel {
         this.minTtlSeconds = minTtlSeconds;
     }
 
-    long revision() {
+    public long revision() {
         return revision;
     }
 
@@ -81,7 +81,7 @@ public final class StoreModel {
         return compacted;
     }
 
-    Map<Long, Long> leases() {
+    public Map<Long, Long> leases() {
         return leases;
     }
 
@@ -100,7 +100,7 @@ public final class StoreModel {
     }
 
     /** Applies a request from the log. */
-    Outcome apply(InternalRaftRequest request) {
+    public Outcome apply(InternalRaftRequest request) {
         hasChanged = false;
         Outcome outcome;
         try {
@@ -285,7 +285,7 @@ public final class StoreModel {
     }
 
     /** Answers a read at the revision that it asks for, or else at {@code atRevision}. */
-    RangeResponse range(RangeRequest request, long atRevision) {
+    public RangeResponse range(RangeRequest request, long atRevision) {
         long wanted = request.getRevision() > 0 ? request.getRevision() : atRevision;
         List<KeyValue> found = pairs(request.getKey(), request.getRangeEnd(), wanted);
         RangeResponse.Builder response = RangeResponse.newBuilder().setCount(found.size());

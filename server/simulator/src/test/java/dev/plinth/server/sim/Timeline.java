@@ -74,7 +74,7 @@ public final class Timeline {
     }
 
     /** Adds numbers to the hash. */
-    void fact(long kind, long a, long b) {
+    public void fact(long kind, long a, long b) {
         mix(now);
         mix(kind);
         mix(a);

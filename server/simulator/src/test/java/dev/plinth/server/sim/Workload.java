@@ -81,7 +81,7 @@ public final class Workload {
         return 3 * factor * VALUE_BYTES_MAX + KEYS_PER_REQUEST_MAX * options.longKeyBytes();
     }
 
-    static ByteString register(int number) {
+    public static ByteString register(int number) {
         return REGISTER_KEYS[number];
     }
 
@@ -145,23 +145,23 @@ public final class Workload {
         return largePut(client, key(random), VALUE_BYTES_MAX, now);
     }
 
-    Operation largePut(int client, ByteString key, int bytes, long now) {
+    public Operation largePut(int client, ByteString key, int bytes, long now) {
         String text = "v" + ++values + ".".repeat(bytes);
         Message put =
                 PutRequest.newBuilder().setKey(key).setValue(ByteString.copyFromUtf8(text)).build();
         return new Operation(client, Kind.PUT, put, now);
     }
 
-    Operation registerPut(int client, long now) {
+    public Operation registerPut(int client, long now) {
         return new Operation(client, Kind.PUT, put(register(0)), now);
     }
 
-    static Operation registerGet(int client, long now) {
+    public static Operation registerGet(int client, long now) {
         Message get = RangeRequest.newBuilder().setKey(register(0)).build();
         return new Operation(client, Kind.RANGE, get, now);
     }
 
-    Operation grant(int client, long ttlSeconds, long now) {
+    public Operation grant(int client, long ttlSeconds, long now) {
         Message grant = LeaseGrantRequest.newBuilder().setID(++leaseIds).setTTL(ttlSeconds).build();
         return new Operation(client, Kind.GRANT, grant, now);
     }
@@ -187,9 +187,13 @@ public final class Workload {
     }
 
     /** Renews the lease that another request was about. */
-    static Operation renewal(int client, Operation other, long now) {
+    public static Operation renewal(int client, Operation other, long now) {
         long lease =
                 other.request instanceof LeaseRevokeRequest revoke ? revoke.getID() : other.lease();
+        return renewal(client, lease, now);
+    }
+
+    public static Operation renewal(int client, long lease, long now) {
         Message renewal = LeaseKeepAliveRequest.newBuilder().setID(lease).build();
         return new Operation(client, Kind.RENEW, renewal, now);
     }

@@ -2,7 +2,7 @@ package dev.plinth.server.sim.campaign;
 
 import dev.plinth.raft.sim.RaftSeed;
 import dev.plinth.server.sim.ServerSimulationCampaign;
-import dev.plinth.server.sim.TwinSimulation;
+import dev.plinth.server.sim.availability.TwinSimulation;
 import dev.plinth.server.sim.keyspaces.KeyspaceSimulation;
 import dev.plinth.server.sim.steward.StewardSeed;
 import java.util.List;

@@ -1,7 +1,9 @@
-package dev.plinth.server.sim;
+package dev.plinth.server.sim.availability;
 
 import static dev.plinth.server.sim.SimulationOptions.SECOND;
 
+import dev.plinth.server.sim.SimulationOptions;
+import dev.plinth.server.sim.SlowLink;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;

@@ -1,5 +1,11 @@
-package dev.plinth.server.sim;
+package dev.plinth.server.sim.availability;
 
+import dev.plinth.server.sim.SimulatedClient;
+import dev.plinth.server.sim.SimulatedMember;
+import dev.plinth.server.sim.SimulationOptions;
+import dev.plinth.server.sim.Timeline;
+import dev.plinth.server.sim.Violation;
+import dev.plinth.server.sim.Workload;
 import java.util.List;
 
 /**
@@ -8,7 +14,7 @@ import java.util.List;
  * <p>It works with timers, and not with a loop around the timeline, because a hung disk keeps the
  * timeline from returning.
  */
-final class ProgressCheck {
+public final class ProgressCheck {
     /** Elections can fail several times in a row, because their timeouts are random. */
     private static final int ELECTIONS_MAX = 20;
 
@@ -23,7 +29,7 @@ final class ProgressCheck {
     private final long boundNanos;
     private boolean isPassed;
 
-    ProgressCheck(
+    public ProgressCheck(
             Timeline time,
             SimulationOptions options,
             List<SimulatedMember> members,
@@ -41,12 +47,12 @@ final class ProgressCheck {
     /**
      * @param afterwards runs once all members have served their probes
      */
-    void start(Runnable afterwards) {
+    public void start(Runnable afterwards) {
         probes.forEach(Probe::start);
         poll(time.now() + boundNanos, afterwards);
     }
 
-    boolean isPassed() {
+    public boolean isPassed() {
         return isPassed;
     }
 

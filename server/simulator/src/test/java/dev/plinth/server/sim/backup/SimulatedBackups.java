@@ -1,4 +1,4 @@
-package dev.plinth.server.sim;
+package dev.plinth.server.sim.backup;
 
 import static dev.plinth.server.sim.SimulationOptions.MILLI;
 import static dev.plinth.server.sim.SimulationOptions.SECOND;
@@ -15,6 +15,11 @@ import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.sim.CommittedLog;
+import dev.plinth.server.sim.SimulatedMember;
+import dev.plinth.server.sim.SimulationOptions;
+import dev.plinth.server.sim.StoreModel;
+import dev.plinth.server.sim.Timeline;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.SimulatedLibraries;
 import dev.plinth.walio.io.Clock;
@@ -31,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * jump, and a member may start with another key or none. At random moments, the revision that the
  * leader reports must be restorable. After a loss, the leader has the time of two checks to notice.
  */
-final class SimulatedBackups {
+public final class SimulatedBackups {
     private static final int ONE_RUN_IN = 3;
     private static final long STEP_NANOS_MAX = 60 * MILLI;
     private static final long HOUR_MILLIS = 3_600_000;
@@ -164,7 +169,7 @@ final class SimulatedBackups {
     private boolean isCalm;
     private boolean isStopped;
 
-    SimulatedBackups(
+    public SimulatedBackups(
             Timeline time,
             SimulationOptions options,
             SimulatedMember[] members,
@@ -240,13 +245,13 @@ final class SimulatedBackups {
     }
 
     /** Ends the faults. */
-    void calm() {
+    public void calm() {
         isCalm = true;
         target.heal();
     }
 
     /** Whether the newest revision is reported and can be restored, or the leader has no key. */
-    boolean isUpToDate() {
+    public boolean isUpToDate() {
         if (!isUsed) {
             return true;
         }
@@ -262,7 +267,7 @@ final class SimulatedBackups {
     }
 
     /** Ends the backups, whose heartbeats would keep the log growing. */
-    void stop() {
+    public void stop() {
         isStopped = true;
     }
 
@@ -271,7 +276,7 @@ final class SimulatedBackups {
      *
      * @param model has applied nothing yet
      */
-    int check(StoreModel model) {
+    public int check(StoreModel model) {
         if (isUsed) {
             check.compareWith(committed, model);
         }

@@ -1,9 +1,21 @@
-package dev.plinth.server.sim;
+package dev.plinth.server.sim.availability;
 
 import com.google.protobuf.ByteString;
-import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
+import dev.plinth.server.sim.CommittedLog;
+import dev.plinth.server.sim.History;
+import dev.plinth.server.sim.HistoryCheck;
+import dev.plinth.server.sim.Operation;
+import dev.plinth.server.sim.SimulatedClient;
+import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulatedMember.End;
-import dev.plinth.server.sim.TwinSchedule.Step;
+import dev.plinth.server.sim.SimulatedNetwork;
+import dev.plinth.server.sim.SimulationOptions;
+import dev.plinth.server.sim.SlowLink;
+import dev.plinth.server.sim.StoreModel;
+import dev.plinth.server.sim.Timeline;
+import dev.plinth.server.sim.Violation;
+import dev.plinth.server.sim.Workload;
+import dev.plinth.server.sim.availability.TwinSchedule.Step;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -41,7 +53,7 @@ final class TwinRun {
     record Call(long at, int member, Kind kind, Operation operation) {
         /** How long the response took; {@link Operation#NEVER} if there was none. */
         long nanos() {
-            return operation.isAnswered() ? operation.end - operation.begin : Operation.NEVER;
+            return operation.nanos();
         }
     }
 
@@ -151,11 +163,7 @@ final class TwinRun {
                     case WRITE -> workload.registerPut(number, time.now());
                     case RENEWAL -> Workload.renewal(number, grant, time.now());
                     case RENEWAL_OF_UNKNOWN_LEASE ->
-                            new Operation(
-                                    number,
-                                    Operation.Kind.RENEW,
-                                    LeaseKeepAliveRequest.newBuilder().setID(UNKNOWN_LEASE).build(),
-                                    time.now());
+                            Workload.renewal(number, UNKNOWN_LEASE, time.now());
                 };
         calls.add(new Call(at, member.index(), kind, operation));
         client.send(operation, member);

@@ -1,10 +1,16 @@
-package dev.plinth.server.sim;
+package dev.plinth.server.sim.availability;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.mvcc.watch.WatchRequest;
 import dev.plinth.mvcc.watch.WatchSink;
 import dev.plinth.mvcc.watch.WatchStream;
+import dev.plinth.server.sim.Operation;
+import dev.plinth.server.sim.SimulatedClient;
+import dev.plinth.server.sim.SimulationOptions;
+import dev.plinth.server.sim.StoreSlot;
+import dev.plinth.server.sim.Timeline;
+import dev.plinth.server.sim.Workload;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -88,7 +94,7 @@ final class Probe {
                     () ->
                             await(
                                     Step.WATCH,
-                                    () -> watchedRevision >= put.revision,
+                                    () -> watchedRevision >= put.revision(),
                                     () -> read(grant)));
         }
 
@@ -112,7 +118,7 @@ final class Probe {
 
         private void call(Step step, Operation operation, Runnable next) {
             client.send(operation, member);
-            await(step, () -> operation.response != null, next);
+            await(step, operation::isSuccessful, next);
         }
 
         private void await(Step step, BooleanSupplier isDone, Runnable next) {

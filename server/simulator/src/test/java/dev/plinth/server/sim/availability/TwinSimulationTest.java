@@ -1,7 +1,8 @@
-package dev.plinth.server.sim;
+package dev.plinth.server.sim.availability;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.sim.ServerSimulationCampaign;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;

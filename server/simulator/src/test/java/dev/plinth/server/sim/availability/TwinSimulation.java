@@ -1,6 +1,9 @@
-package dev.plinth.server.sim;
+package dev.plinth.server.sim.availability;
 
-import dev.plinth.server.sim.TwinRun.Call;
+import dev.plinth.server.sim.Operation;
+import dev.plinth.server.sim.SimulationOptions;
+import dev.plinth.server.sim.Violation;
+import dev.plinth.server.sim.availability.TwinRun.Call;
 import dev.plinth.server.sim.campaign.Outcome;
 import java.util.List;
 import java.util.function.Consumer;

@@ -1,4 +1,4 @@
-package dev.plinth.server.sim;
+package dev.plinth.server.sim.backup;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.RangeRequest;
@@ -11,6 +11,9 @@ import dev.plinth.server.backup.restore.Goal;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.KeyCollector;
 import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.sim.CommittedLog;
+import dev.plinth.server.sim.StoreModel;
+import dev.plinth.server.sim.Violation;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;

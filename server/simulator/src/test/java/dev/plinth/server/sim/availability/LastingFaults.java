@@ -1,6 +1,11 @@
-package dev.plinth.server.sim;
+package dev.plinth.server.sim.availability;
 
+import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulatedMember.End;
+import dev.plinth.server.sim.SimulatedNetwork;
+import dev.plinth.server.sim.SimulationOptions;
+import dev.plinth.server.sim.SlowLink;
+import dev.plinth.server.sim.Timeline;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -10,7 +15,7 @@ import java.util.random.RandomGenerator;
  * Keeps a random majority of the members healthy, and gives each of the others a fault that does
  * not end by itself. A cluster that only recovers because every fault ends would pass otherwise.
  */
-final class LastingFaults {
+public final class LastingFaults {
     private enum Kind {
         DOWN,
         PAUSED,
@@ -30,7 +35,7 @@ final class LastingFaults {
     private final RandomGenerator random;
     private final List<SimulatedMember> members;
 
-    LastingFaults(
+    public LastingFaults(
             Timeline time,
             SimulationOptions options,
             List<SimulatedMember> members,
@@ -43,7 +48,7 @@ final class LastingFaults {
     }
 
     /** Call this when all other faults are repaired. Returns the healthy majority. */
-    List<SimulatedMember> inject() {
+    public List<SimulatedMember> inject() {
         members.forEach(SimulatedMember::resumeNow);
         Collections.shuffle(members, random);
         int majority = members.size() / 2 + 1;
@@ -77,7 +82,7 @@ final class LastingFaults {
     }
 
     /** Ends the faults, so that the run can check all members at its end. */
-    void repair() {
+    public void repair() {
         time.tell(() -> "no more lasting faults");
         network.heal();
         for (SimulatedMember member : members) {

@@ -1,6 +1,8 @@
-package dev.plinth.server.sim;
+package dev.plinth.server.sim.backup;
 
 import dev.plinth.server.backup.archive.Target;
+import dev.plinth.server.sim.SimulationOptions;
+import dev.plinth.server.sim.Timeline;
 import dev.plinth.server.testing.MemoryTarget;
 import java.io.IOException;
 import java.util.List;
