@@ -44,9 +44,7 @@ public final class ProgressCheck {
         this.boundNanos = ELECTIONS_MAX * options.electionNanos() + CATCH_UP_NANOS;
     }
 
-    /**
-     * @param afterwards runs once all members have served their probes
-     */
+    /** Starts the probes, and runs an action once all members have served theirs. */
     public void start(Runnable afterwards) {
         probes.forEach(Probe::start);
         poll(time.now() + boundNanos, afterwards);
