@@ -16,6 +16,8 @@ import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.clients.api.OwnLeases;
+import dev.plinth.server.clients.context.ClusterActions;
+import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.server.replication.consensus.Consensus;
@@ -29,6 +31,8 @@ import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.reconfiguration.ClusterOperations;
 import dev.plinth.server.replication.reconfiguration.Succession;
+import dev.plinth.server.replication.versions.Downgrades;
+import dev.plinth.server.replication.versions.Upgrades;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.RaftTurns;
 import dev.plinth.server.shared.agent.RaftWaker;
@@ -44,6 +48,7 @@ import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.shared.threads.CallThreads;
 import dev.plinth.server.state.auth.Passwords;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
@@ -73,6 +78,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
@@ -186,6 +192,7 @@ public final class WholeMember {
     private BiConsumer<Runnable, Supplier<CompletionStage<Set<Long>>>> upkeep = (_, _) -> {};
     private Runnable afterBatch = () -> {};
     private Runnable purge = () -> {};
+    private @Nullable Function<CallThreads, ServiceContext> services;
 
     private WholeMember(
             ThreadRules rules,
@@ -343,13 +350,14 @@ public final class WholeMember {
         var boot =
                 new dev.plinth.server.boot.engine.Surroundings(
                         config, dir, around.disk(), clock, metrics, around.log());
+        Passwords passwords = new Passwords(4, new SecureRandom(), Runnable::run);
         MemberCore core =
                 MemberCore.wire(
                         boot,
                         engine,
                         around.limits().heapBytes(),
                         around.random(),
-                        new Passwords(4, new SecureRandom(), Runnable::run),
+                        passwords,
                         around.background(),
                         around.removal());
         rules.aloneIf(() -> core.consensus().raftLoop().status().soleLeaderTerm() != 0);
@@ -399,6 +407,18 @@ public final class WholeMember {
         made.applier = applier;
         made.purge = () -> purge(log, config);
         made.opened = OpenedMember.of(boot, withLog(engine, log), core, parts);
+        made.services =
+                threads -> {
+                    ClusterActions actions =
+                            new ClusterActions(
+                                    cluster,
+                                    leases,
+                                    new Downgrades(member, around.log()),
+                                    new Upgrades(
+                                            member, _ -> null, threads.background(), around.log()));
+                    return core.services(
+                            boot, engine, actions, threads, passwords, around.random());
+                };
         made.upkeep =
                 (startAgain, fitToLead) ->
                         addUpkeep(timers, boot, engine, core, transport, startAgain, fitToLead);
@@ -590,6 +610,21 @@ public final class WholeMember {
                     work.run();
                     return 0;
                 });
+    }
+
+    /** Runs what a thread of a pool would do. It runs no turns of other loops. */
+    public void onPool(Runnable work) {
+        rules.runOn(
+                Loop.MAINTENANCE,
+                () -> {
+                    work.run();
+                    return 0;
+                });
+    }
+
+    /** Creates what the services for clients need, with the memory budget. Call this only once. */
+    public ServiceContext services(CallThreads threads) {
+        return Objects.requireNonNull(services).apply(threads);
     }
 
     /** The member as its services see it. */

@@ -151,10 +151,13 @@ public final class MemoryBudget {
                         .watch(() -> heldBytes() + lastingBytes());
     }
 
+    /** What calls have taken from both pools. */
+    public long takenBytes() {
+        return incoming.takenBytes() + outgoing.takenBytes();
+    }
+
     private long heldBytes() {
-        return incoming.takenBytes()
-                + outgoing.takenBytes()
-                + Math.min(backlog.get(), seenBacklogBytesMax);
+        return takenBytes() + Math.min(backlog.get(), seenBacklogBytesMax);
     }
 
     /**

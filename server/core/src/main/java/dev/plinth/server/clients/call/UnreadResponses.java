@@ -53,8 +53,13 @@ public final class UnreadResponses {
         this(MemoryPlan.ofProcess().unreadBytes());
     }
 
-    UnreadResponses(long bytesMax) {
+    public UnreadResponses(long bytesMax) {
         this.bytesMax = bytesMax;
+    }
+
+    /** The unread responses and parts of watch streams together. */
+    public synchronized long countedBytes() {
+        return bytes + unreadPartBytes;
     }
 
     /** Whether new calls have to wait. */
