@@ -78,8 +78,15 @@ public final class LogRecord {
     /** Wraps the member's log to record what is written and synced. */
     public EntryLog view(EntryLog log, Consumer<List<Entry>> beforeAppend, Runnable beforeSync) {
         return new EntryLog() {
+            /** A leader's snapshot that no state in the log commits yet; 0 if there is none. */
+            private long uncommittedSnapshot;
+
             @Override
             public void append(List<Entry> entries) throws IOException {
+                if (uncommittedSnapshot != 0) {
+                    throw new Violation(
+                            "log", "a crash would leave a gap before entry " + entries.getFirst().index());
+                }
                 beforeAppend.accept(entries);
                 log.append(entries);
                 kept.tailMap(entries.getFirst().index(), true).clear();
@@ -94,11 +101,17 @@ public final class LogRecord {
             @Override
             public void saveState(HardState state) throws IOException {
                 log.saveState(state);
+                if (state.commit() >= uncommittedSnapshot) {
+                    uncommittedSnapshot = 0;
+                }
             }
 
             @Override
             public void saveSnapshot(SnapshotMetadata snapshot) throws IOException {
                 log.saveSnapshot(snapshot);
+                if (!kept.isEmpty() && snapshot.index() > kept.lastKey()) {
+                    uncommittedSnapshot = snapshot.index();
+                }
                 unsyncedSnapshot = Math.max(unsyncedSnapshot, snapshot.index());
             }
 

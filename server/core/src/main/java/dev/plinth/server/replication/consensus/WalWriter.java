@@ -328,6 +328,9 @@ public final class WalWriter implements Agent {
             snapshotFiles.save(snapshot);
             mark(snapshot.metadata());
             lastIndex = snapshot.index();
+            // A start ignores a mark above the commit index. If a crash tore the log after the
+            // entries that follow, they would leave a gap.
+            var _ = write(new HardState(message.term(), message.vote(), snapshot.index()));
             mustSync = true;
         }
         if (!message.entries().isEmpty()) {

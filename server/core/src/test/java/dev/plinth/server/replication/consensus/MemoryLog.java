@@ -57,6 +57,9 @@ final class MemoryLog implements EntryLog {
 
     @Override
     public void append(List<Entry> entries) {
+        if (!snapshots.isEmpty() && snapshots.getLast().index() > writtenState.commit()) {
+            throw new AssertionError("entries follow a snapshot mark that a start would ignore");
+        }
         for (Entry entry : entries) {
             while (!written.isEmpty() && written.getLast().index() >= entry.index()) {
                 written.removeLast();

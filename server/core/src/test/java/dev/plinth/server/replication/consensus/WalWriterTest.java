@@ -83,6 +83,18 @@ class WalWriterTest {
     }
 
     @Test
+    void leadersSnapshotIsCommittedInTheLogBeforeTheEntriesThatFollowIt() {
+        appendEntries(10, 10);
+        Snapshot snapshot = new Snapshot(Bytes.EMPTY, new SnapshotMetadata(MEMBERS, 500, 2));
+        HardState state = new HardState(2, 0, 501);
+        writer.append(
+                append().snapshot(snapshot).entries(List.of(entry(501))).hardState(state).build());
+        writer.doWork();
+        assertThat(log.durableIndex()).isEqualTo(501);
+        assertThat(log.durableState()).isEqualTo(state);
+    }
+
+    @Test
     void appendsOfABatchAreReportedInOrderAndWakeRaftOnce() {
         List<String> events = new ArrayList<>();
         writer.connect(
