@@ -53,6 +53,22 @@ final class Recovery {
         }
     }
 
+    /** See {@link SnapshotMarks#makeDurable}. */
+    static void makeDurable(Disk disk, LogDirectory directory, SnapshotMark from)
+            throws IOException {
+        Recovery recovery = new Recovery(disk, directory, from);
+        try {
+            recovery.lockSegments();
+            recovery.makeDurableWhatIsRead();
+        } catch (IOException | RuntimeException e) {
+            LogDirectory.closeAll(recovery.files, e);
+            throw e;
+        }
+        for (DiskFile file : recovery.files) {
+            file.close();
+        }
+    }
+
     private void lockSegments() throws IOException {
         for (SegmentName name : names) {
             Path path = directory.resolve(name);

@@ -39,6 +39,18 @@ public final class SnapshotMarks {
         }
     }
 
+    /**
+     * Makes sure that the device has a mark and everything after it. {@link #valid} also finds
+     * marks that a crashed process left only in the page cache. Call this before you change other
+     * files because of such a mark. {@link WriteAheadLog#open} does it by itself.
+     *
+     * @throws IOException also if the log is open
+     */
+    public static void makeDurable(Disk disk, Path directory, SnapshotMark mark)
+            throws IOException {
+        Recovery.makeDurable(disk, new LogDirectory(disk, directory), mark);
+    }
+
     private static List<SnapshotMark> behindDamage(List<DiskFile> files) throws IOException {
         List<SnapshotMark> before = List.of();
         WalException damage = null;

@@ -85,7 +85,8 @@ public final class LogRecord {
             public void append(List<Entry> entries) throws IOException {
                 if (uncommittedSnapshot != 0) {
                     throw new Violation(
-                            "log", "a crash would leave a gap before entry " + entries.getFirst().index());
+                            "log",
+                            "a crash would leave a gap before entry " + entries.getFirst().index());
                 }
                 beforeAppend.accept(entries);
                 log.append(entries);

@@ -105,6 +105,16 @@ public final class Nemesis {
         kinds.add(this::slowDownLinks);
     }
 
+    /** Interrupts the installation of some snapshots. Call this before the start. */
+    void addFailedInstalls() {
+        network.onSnapshotReceived(slot -> {
+            if (!isOver && random.nextInt(3) == 0) {
+                // The sync that fails is the one for the snapshot's mark.
+                failSyncTwice(members[slot], path -> path.toString().endsWith(".wal"), 1);
+            }
+        });
+    }
+
     /** Number of faults so far. */
     int done() {
         return done;
@@ -372,17 +382,20 @@ public final class Nemesis {
             return;
         }
         time.tell(() -> "member " + victim.index() + ": a sync of the database will fail");
-        Predicate<Path> isDatabase = path -> path.endsWith("db");
         // A checkpoint syncs its pages, then its meta page.
-        victim.faultyDisk().faults().fail(CallKind.SYNC, isDatabase, 2, Errno.EIO);
+        failSyncTwice(victim, path -> path.endsWith("db"), 2);
+        victim.call(victim.life(), () -> victim.up().backend().forceCommit());
+    }
+
+    private void failSyncTwice(SimulatedMember victim, Predicate<Path> isFile, int sync) {
+        victim.faultyDisk().faults().fail(CallKind.SYNC, isFile, sync, Errno.EIO);
         victim.onEnd(() -> {
             if (!isOver) {
                 DiskFaults next = victim.faultyDisk().faults();
-                next.stall(CallKind.SYNC, isDatabase, 1 + random.nextInt(2), next::losePower);
+                next.stall(CallKind.SYNC, isFile, 1 + random.nextInt(2), next::losePower);
                 restartWithin(victim, options.electionNanos() / 10);
             }
         });
-        victim.call(victim.life(), () -> victim.up().backend().forceCommit());
     }
 
     private void diskError() {

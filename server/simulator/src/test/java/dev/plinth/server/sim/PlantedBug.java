@@ -38,6 +38,10 @@ public enum PlantedBug {
                     "makeDurableWhatIsRead",
                     atStart(CodeBuilder::return_))),
 
+    /** A start installs a leader's snapshot whose mark in the log may not be durable. */
+    SNAPSHOT_INSTALLED_BEFORE_MARK_IS_SYNCED(
+            in("dev.plinth.walio.SnapshotMarks", "makeDurable", atStart(CodeBuilder::return_))),
+
     /**
      * The database reports a consistent index that is one too low, so an entry is applied twice.
      */

@@ -138,6 +138,9 @@ final class ServerSimulation {
             if (options.hasSlowLinks()) {
                 nemesis.addSlowLinks();
             }
+            if (options.faults().diskError()) {
+                nemesis.addFailedInstalls();
+            }
             nemesis.start();
             if (!options.hasLastingFaults()) {
                 // A majority of today's members would mean nothing after a change.

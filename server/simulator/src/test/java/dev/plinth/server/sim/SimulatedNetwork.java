@@ -54,6 +54,9 @@ public final class SimulatedNetwork {
      */
     private static final long READ_TIMEOUT_NANOS = 5 * SimulationOptions.SECOND;
 
+    /** A sender's queue is bounded. It drops entries that would wait longer for a slow link. */
+    private static final long LINK_QUEUE_NANOS_MAX = 8 * SimulationOptions.SECOND;
+
     /** A slot for a member. Several members may use it, one after the other. */
     interface Slot {
         /** Number of the current process; changes with each restart. */
@@ -130,6 +133,7 @@ public final class SimulatedNetwork {
     private final Set<Transfer> snapshotsUnderWay = new HashSet<>();
     private boolean isFaulty = true;
     private int snapshots;
+    private IntConsumer onSnapshotReceived = _ -> {};
 
     /** A snapshot on its way. A sender has at most one for each receiver. */
     private record Transfer(int from, long member) {}
@@ -172,6 +176,11 @@ public final class SimulatedNetwork {
      */
     void onceSent(MessageType type, IntConsumer action) {
         triggers.add(new Trigger(type, action));
+    }
+
+    /** Sets what runs when a slot has the database of a snapshot, before raft hears of it. */
+    void onSnapshotReceived(IntConsumer action) {
+        onSnapshotReceived = action;
     }
 
     private record Trigger(MessageType type, IntConsumer action) {}
@@ -332,6 +341,10 @@ public final class SimulatedNetwork {
         }
         byte[] encoded = message.toBytes(WireForm.V3_7);
         boolean hasEntries = message.type() == MessageType.APP;
+        if (hasEntries && entriesSent[from][to] > time.now() + LINK_QUEUE_NANOS_MAX) {
+            notSent(from, message, sender);
+            return;
+        }
         send(from, to, encoded, hasEntries);
         if (isFaulty
                 && message.type() != MessageType.PROP
@@ -583,6 +596,7 @@ public final class SimulatedNetwork {
                         return;
                     }
                     snapshots++;
+                    onSnapshotReceived.accept(to);
                     time.tell(() ->
                             "member %d: database of snapshot %d received"
                                     .formatted(to, snapshot.index()));

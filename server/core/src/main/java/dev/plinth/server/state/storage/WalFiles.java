@@ -96,9 +96,18 @@ public final class WalFiles {
         }
     }
 
-    /** Index of the snapshot from which a start would begin; 0 for the beginning of the log. */
+    /**
+     * Index of the snapshot from which a start would begin; 0 for the beginning of the log. No
+     * power loss changes the result afterwards, so the caller may install that snapshot.
+     */
     public long beginning() throws StartException {
-        return lastMark().index();
+        SnapshotMark mark = lastMark();
+        try {
+            SnapshotMarks.makeDurable(disk, dir.wal(), mark);
+        } catch (IOException e) {
+            throw DamageException.of("failed to open WAL: " + e.getMessage(), e);
+        }
+        return mark.index();
     }
 
     LoggedMembers membersUpTo(long index, FoundLog found) throws StartException {
