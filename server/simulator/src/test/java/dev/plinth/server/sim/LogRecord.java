@@ -78,7 +78,7 @@ public final class LogRecord {
     /** Wraps the member's log to record what is written and synced. */
     public EntryLog view(EntryLog log, Consumer<List<Entry>> beforeAppend, Runnable beforeSync) {
         return new EntryLog() {
-            /** A leader's snapshot that no state in the log commits yet; 0 if there is none. */
+            // A leader's snapshot that no state in the log commits yet; 0 if there is none.
             private long uncommittedSnapshot;
 
             @Override
