@@ -130,8 +130,8 @@ final class KvService {
                 Math.min(
                         PacedRange.pieceBytes(context.limits().requestBytesMax()),
                         memory.limitBytes() / WHOLE_TXN_BUDGET_PARTS);
-        long heldBytes = ResponseSizes.readBytes(outline, view, call) + pieceBytes;
-        if (!call.reserve(heldBytes, retry)) {
+        long outlineBytes = ResponseSizes.readBytes(outline, view, call);
+        if (!call.reserve(outlineBytes + pieceBytes, retry)) {
             return;
         }
         TxnResponse outlined = executor.response(outline, view, call);
@@ -143,6 +143,9 @@ final class KvService {
         } else if (call.refusesSize(revision, body.bytes())) {
             body.close();
         } else {
+            // The client decides how long this is held, so it must not be the worst case.
+            long heldBytes = outlineBytes + Math.min(pieceBytes, body.pieceBytes());
+            call.keepOnly(heldBytes);
             call.holds(Math.clamp(heldBytes, 0, Integer.MAX_VALUE));
             recordRead(request, call, startNanos, body.size());
             context.threads().background().execute(() -> call.respond(revision, body));

@@ -129,6 +129,10 @@ public final class PacedRange implements Pace.Body {
         return PIECE_BYTES + largestPairBytes + BESIDE_PIECE_BYTES;
     }
 
+    int pieceBytes() {
+        return pieceBytes(found.size().largestPairBytes());
+    }
+
     @Override
     public int size() {
         return size;
@@ -150,7 +154,7 @@ public final class PacedRange implements Pace.Body {
      */
     @Override
     public void writeTo(CodedOutputStream out, Pace receiver) throws IOException {
-        int bytes = pieceBytes(found.size().largestPairBytes());
+        int bytes = pieceBytes();
         memory.chargeBacklog(Use.READS, bytes);
         try {
             write(out, null, receiver, GATEWAY_PIECE_BYTES);

@@ -134,6 +134,17 @@ final class PacedTxn implements Pace.Body {
         return 1 + CodedOutputStream.computeUInt64SizeNoTag(contentBytes) + contentBytes;
     }
 
+    /** How much memory its pairs take at a time while it is sent. */
+    long pieceBytes() {
+        long most = 0;
+        for (Part part : parts) {
+            if (part.pairs() != null) {
+                most = Math.max(most, part.pairs().pieceBytes());
+            }
+        }
+        return Math.min(most, bytes);
+    }
+
     /** The size, also if it is larger than a message can be. */
     long bytes() {
         return bytes;
