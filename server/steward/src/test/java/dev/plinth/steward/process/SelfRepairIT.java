@@ -13,12 +13,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests {@code --auto-repair} with three members, one or two of which have damaged files. */
-@Tag("gate")
 class SelfRepairIT {
     private static final List<String> REPAIRING = List.of("--auto-repair", "--scrub-interval=1s");
     private static final String VALUE = "a value that was acknowledged";
