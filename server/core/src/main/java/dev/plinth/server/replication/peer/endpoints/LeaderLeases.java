@@ -261,7 +261,8 @@ public final class LeaderLeases implements LeaseCalls {
         }
 
         /**
-         * A leader may just be far away. So an attempt goes on while there is nothing else to try.
+         * A leader may just be far away. So an attempt goes on while there is no other leader or
+         * URL to try.
          */
         private long moreNanos() {
             long leaderId = member.leaderId();

@@ -101,7 +101,8 @@ public final class PeerHttp {
     }
 
     /**
-     * Sends a POST request whose timeout can be extended.
+     * Sends a POST request whose timeout can be extended. If it went out on a kept connection, the
+     * first extension also sends it on a new one, and the first response counts.
      *
      * @param moreNanos is asked each time that the timeout is reached; 0 or less ends the request
      */
@@ -151,6 +152,7 @@ public final class PeerHttp {
         private final @Nullable Channel kept;
         private final EventLoop loop;
         private final CompletableFuture<Response> result = new CompletableFuture<>();
+        private boolean hasDialed;
 
         Exchange(PeerUrl url, FullHttpRequest request, int bytesMax) {
             this.url = url;
@@ -179,7 +181,7 @@ public final class PeerHttp {
         private void attempt() {
             try {
                 if (kept == null) {
-                    connect();
+                    connectOnce();
                 } else {
                     send(kept);
                 }
@@ -192,6 +194,8 @@ public final class PeerHttp {
             long more = moreNanos.getAsLong();
             if (more > 0) {
                 planTimeout(more, moreNanos);
+                // A kept connection that the network has lost looks just like a slow member.
+                connectOnce();
                 return;
             }
             if (idle != null) {
@@ -202,7 +206,11 @@ public final class PeerHttp {
                     new TimeoutException("no response from " + url + request.uri()));
         }
 
-        private void connect() {
+        private void connectOnce() {
+            if (hasDialed) {
+                return;
+            }
+            hasDialed = true;
             var connecting = dialer.connect(url, loop, new CallingConnection(this::keep));
             connecting.addListener(done -> {
                 if (done.isSuccess()) {
@@ -242,7 +250,7 @@ public final class PeerHttp {
                 result.completeExceptionally(failure);
             } else if (connection.equals(kept) && !result.isDone()) {
                 // The member may have closed the idle connection just as we used it.
-                connect();
+                connectOnce();
             } else {
                 result.completeExceptionally(Objects.requireNonNull(failure.getCause()));
             }

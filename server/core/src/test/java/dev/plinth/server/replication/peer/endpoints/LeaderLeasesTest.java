@@ -13,6 +13,7 @@ import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.util.concurrent.MockTicker;
 import io.netty.util.concurrent.Ticker;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -24,6 +25,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Sends a request to a leader that does not answer. The test controls the event loop's clock. */
 final class LeaderLeasesTest {
@@ -62,21 +65,45 @@ final class LeaderLeasesTest {
         return "http://127.0.0.1:" + socket.getLocalPort();
     }
 
-    private CompletableFuture<Long> renewAt(ServerSocket... sockets) {
+    private LeaderLeases leasesAt(ServerSocket... sockets) {
         FakeMember member = new FakeMember();
         member.leader = 2;
         List<String> urls = Stream.of(sockets).map(LeaderLeasesTest::url).toList();
         member.members = List.of(new ClusterMember(2, "leader", urls, List.of(), false));
         PeerDialer dialer = new PeerDialer(loop, NioSocketChannel.class, CONNECT_MILLIS, null);
         return new LeaderLeases(
-                        member,
-                        new NoLeases(),
-                        dialer,
-                        Runnable::run,
-                        TimeUnit.MILLISECONDS.toNanos(REQUEST_MILLIS),
-                        TestClock.ofNanos(clock::nanoTime))
-                .renew(7)
-                .toCompletableFuture();
+                member,
+                new NoLeases(),
+                dialer,
+                Runnable::run,
+                TimeUnit.MILLISECONDS.toNanos(REQUEST_MILLIS),
+                TestClock.ofNanos(clock::nanoTime));
+    }
+
+    private CompletableFuture<Long> renew(LeaderLeases leases) {
+        CompletableFuture<Long> renewal = leases.renew(7).toCompletableFuture();
+        pass(0);
+        return renewal;
+    }
+
+    private void awaitRequest(Socket connection) throws IOException {
+        InputStream requests = connection.getInputStream();
+        while (requests.available() == 0 && !Thread.interrupted()) {
+            pass(0);
+        }
+        requests.skipNBytes(requests.available());
+    }
+
+    private void assertResponseCompletes(Socket connection, CompletableFuture<Long> renewal)
+            throws IOException {
+        byte[] body = LeaseKeepAliveResponse.newBuilder().setTTL(9).build().toByteArray();
+        String head = "HTTP/1.1 200 OK\r\nContent-Length: " + body.length + "\r\n\r\n";
+        connection.getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
+        connection.getOutputStream().write(body);
+        while (!renewal.isDone() && !Thread.interrupted()) {
+            pass(0);
+        }
+        assertThat(renewal).isCompletedWithValue(9L);
     }
 
     /** The network of the first URL may be broken. */
@@ -84,7 +111,7 @@ final class LeaderLeasesTest {
     void nextUrlIsTriedAfterTwoSecondsWithoutAnAnswer() throws IOException {
         try (ServerSocket first = listen();
                 ServerSocket second = listen()) {
-            var _ = renewAt(first, second);
+            var _ = leasesAt(first, second).renew(7);
             pass(2000);
             pass(50); // The pause between two attempts.
             try (Socket connection = second.accept()) {
@@ -97,21 +124,35 @@ final class LeaderLeasesTest {
     @Timeout(30)
     void leaderWithOneUrlMayTakeLongerThanTwoSeconds() throws IOException {
         try (ServerSocket leader = listen()) {
-            CompletableFuture<Long> renewal = renewAt(leader);
-            pass(0);
+            CompletableFuture<Long> renewal = renew(leasesAt(leader));
             try (Socket connection = leader.accept()) {
-                while (connection.getInputStream().available() == 0) {
-                    pass(0);
-                }
+                awaitRequest(connection);
                 pass(3000);
-                byte[] body = LeaseKeepAliveResponse.newBuilder().setTTL(9).build().toByteArray();
-                String head = "HTTP/1.1 200 OK\r\nContent-Length: " + body.length + "\r\n\r\n";
-                connection.getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
-                connection.getOutputStream().write(body);
-                while (!renewal.isDone() && !Thread.interrupted()) {
-                    pass(0);
+                assertResponseCompletes(connection, renewal);
+            }
+        }
+    }
+
+    /** A firewall may have forgotten the kept connection, or the leader may just be far away. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    @Timeout(30)
+    void silentKeptConnectionGetsASecondOneAndEitherMayRespond(boolean isKeptLost)
+            throws IOException {
+        try (ServerSocket leader = listen()) {
+            LeaderLeases leases = leasesAt(leader);
+            CompletableFuture<Long> first = renew(leases);
+            try (Socket kept = leader.accept()) {
+                awaitRequest(kept);
+                assertResponseCompletes(kept, first);
+
+                CompletableFuture<Long> second = renew(leases);
+                awaitRequest(kept);
+                pass(2000);
+                try (Socket fresh = leader.accept()) {
+                    awaitRequest(fresh);
+                    assertResponseCompletes(isKeptLost ? fresh : kept, second);
                 }
-                assertThat(renewal).isCompletedWithValue(9L);
             }
         }
     }
