@@ -158,7 +158,7 @@ final class ClusterRules {
             case "too_few_voters" ->
                     twoRoundTrips(
                             "too few voters take the shortcut",
-                            "Every voter must be up and keep up with the leader, and more than half of them must run with --one-round-trip.");
+                            "Every voter must be up and store entries within two --heartbeat-interval, so raise that for distant members. More than half of the voters must run with --one-round-trip.");
             default -> {}
         }
     }

@@ -149,6 +149,9 @@ final class ServerSimulation {
             time.passUntil(options.faultNanos());
             time.tell(() -> "no more faults");
             nemesis.stop();
+            // An error that has already struck may end its member only at the next turn.
+            time.passUntil(time.now() + SimulationOptions.MILLI);
+            nemesis.stop();
             backups.calm();
             operator.stop();
             holder.stop();
