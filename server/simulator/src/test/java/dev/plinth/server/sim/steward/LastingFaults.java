@@ -36,6 +36,7 @@ final class LastingFaults {
     private enum Fault {
         HUNG_DISK,
         DISK_HANGS_DURING_REMOVAL,
+        HELPER_FAILS_AFTER_REMOVAL,
         WRONG_KEYS,
         WRONG_KEYS_OF_NOBODY,
         DEAD_LEARNER
@@ -72,8 +73,13 @@ final class LastingFaults {
                         .filter(pod -> pod.isReplica() && pod.slot.isUp())
                         .findAny()
                         .orElse(null);
-        List<Fault> possible = new ArrayList<>(List.of(Fault.values()));
-        possible.removeIf(each -> each == Fault.DEAD_LEARNER ? learner == null : voters.size() < 3);
+        List<Fault> possible =
+                Stream.of(Fault.values())
+                        .flatMap(each ->
+                                Collections.nCopies(
+                                        weight(each, voters.size(), learner != null), each)
+                                        .stream())
+                        .toList();
         if (possible.isEmpty()) {
             return;
         }
@@ -88,7 +94,7 @@ final class LastingFaults {
                 world.api.hang(first, ROUND_NANOS);
                 time.after(StepCheck.HUNG_NANOS, () -> provoke(voters.get(1)));
             }
-            case DISK_HANGS_DURING_REMOVAL -> world.api.damage(first);
+            case DISK_HANGS_DURING_REMOVAL, HELPER_FAILS_AFTER_REMOVAL -> world.api.damage(first);
             case WRONG_KEYS, WRONG_KEYS_OF_NOBODY -> {
                 world.wrongKeys.strike(first, chosen == Fault.WRONG_KEYS);
                 SimulatedPod other = voters.get(random.nextInt(4) == 0 ? 0 : 1);
@@ -104,6 +110,22 @@ final class LastingFaults {
                     world.pods.forEach(pod -> pod.giveRoom(false));
                 });
         time.passUntil(time.now() + ROUND_NANOS);
+    }
+
+    /**
+     * Few runs have a learner, and only on machines does a removed member depend on its helper. So
+     * these runs prefer the faults that the others cannot have.
+     */
+    private int weight(Fault kind, int voters, boolean hasLearner) {
+        if (voters < 3 && kind != Fault.DEAD_LEARNER) {
+            return 0;
+        }
+        return switch (kind) {
+            case DEAD_LEARNER -> hasLearner ? 3 : 0;
+            case DISK_HANGS_DURING_REMOVAL -> world.isStatefulSet ? 1 : 3;
+            case HELPER_FAILS_AFTER_REMOVAL -> world.isStatefulSet ? 0 : 2;
+            case HUNG_DISK, WRONG_KEYS, WRONG_KEYS_OF_NOBODY -> 1;
+        };
     }
 
     private Stream<SimulatedPod> voters() {
@@ -154,11 +176,23 @@ final class LastingFaults {
             return;
         }
         long nanos = random.nextLong(10 * SECOND, 80 * SECOND);
-        voters().filter(pod -> pod != helper && pod != removed)
+        // The removal only waits in the log if the leader stays, and reads then pass without it.
+        boolean sparesLeader = random.nextInt(4) != 0;
+        voters().filter(pod ->
+                        pod != removed && !(sparesLeader ? pod.slot.isLeader() : pod == helper))
                 .limit(world.cluster().confState().voters().size() / 2)
                 .forEach(pod -> world.api.hang(pod, nanos));
-        if (random.nextBoolean()) {
-            time.after(0, () -> removed.stayDown(random.nextLong(20 * SECOND)));
+        if (random.nextInt(4) != 0) {
+            time.after(0, () -> removed.stayDown(random.nextLong(30 * SECOND)));
+        }
+    }
+
+    /** A steward has removed a member, and has not added it again yet. */
+    void removed(SimulatedPod helper) {
+        if (fault == Fault.HELPER_FAILS_AFTER_REMOVAL) {
+            // This outlasts the time for which a member asks for its repair.
+            long nanos = random.nextLong(20 * SECOND, 60 * SECOND);
+            time.after(0, () -> helper.stayDown(nanos));
         }
     }
 

@@ -66,6 +66,11 @@ final class SimulatedPeerPorts {
                                 response ->
                                         deliver.accept(() -> {
                                             sees.accept(truth);
+                                            if (route == PeerRoute.MEMBERS
+                                                    && response.status() == 200) {
+                                                from.gotMembers(
+                                                        MemberJson.readList(response.text()));
+                                            }
                                             result.complete(response);
                                         });
                         var _ =

@@ -23,6 +23,7 @@ import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.Timeline;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.server.state.apply.BackendQuota;
+import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
@@ -81,7 +82,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     private long startedAt;
     private @Nullable BackendQuota quota;
 
-    /** Whether the cluster has removed a member of this process for a repair. */
+    /** Whether this process has heard that the cluster has removed its member for a repair. */
     private boolean isRemoved;
 
     /** The member on the volume; 0 if it is empty. */
@@ -148,6 +149,16 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
                 () ->
                         new OwnProposals(slot.up().member())
                                 .propose(InternalRaftRequest.ALARM_FIELD_NUMBER, request, _ -> {}));
+    }
+
+    /** Another member's list has arrived. */
+    void gotMembers(List<ClusterMember> members) {
+        if (!world.isStatefulSet
+                && arrival != null
+                && world.cluster().removed().contains(volumeId)
+                && members.stream().noneMatch(each -> each.peerUrls().contains(url(name)))) {
+            isRemoved = true;
+        }
     }
 
     /** Takes away the quota that the running member's steward sees, or brings it back. */
@@ -316,6 +327,8 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
             volumeId = cluster.identity().memberId();
             isRemoved = false;
             isInjured = false;
+        } else if (isRemoved) {
+            world.steps.violated("stranded", name + " gives up in the middle of its repair");
         }
         slot.open(cluster);
     }

@@ -288,6 +288,7 @@ final class StepCheck {
                             result.thenRun(() ->
                                     world.api.removedForRepair(
                                             by, world.podAt(member.peerUrls().getFirst())));
+                    var _ = result.thenRun(() -> world.lasting.removed(by));
                 }
                 return result;
             }
