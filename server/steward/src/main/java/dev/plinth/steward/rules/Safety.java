@@ -67,9 +67,15 @@ public record Safety(Survey survey) {
 
     /** Why a member is not sound; null if it is. */
     private @Nullable String flaw(ClusterMember member) {
-        return isUp(member) && isSuspect(member.id())
-                ? suspicion(member.id())
-                : flawOfVoter(member);
+        if (isUp(member) && isSuspect(member.id())) {
+            return suspicion(member.id());
+        }
+        String known = knownFlaw(member);
+        return known != null || isProven(member)
+                ? known
+                : "only a leader that runs this release can tell whether "
+                        + here().name(member.id())
+                        + " stores entries";
     }
 
     private boolean isSuspect(long id) {
@@ -80,16 +86,7 @@ public record Safety(Survey survey) {
         return here().name(id) + " may have wrong keys (alarm CORRUPT)";
     }
 
-    /** Why the quorum cannot rely on a member, whatever its keys are; null if it can. */
-    private @Nullable String flawOfVoter(ClusterMember member) {
-        String known = knownFlaw(member);
-        return known != null || isProven(member)
-                ? known
-                : "only a leader that runs this release can tell whether "
-                        + here().name(member.id())
-                        + " stores entries";
-    }
-
+    /** Why the quorum cannot rely on a member, whatever its keys are; null if nothing is known. */
     private @Nullable String knownFlaw(ClusterMember member) {
         Report.Running report = report(member);
         String name = here().name(member.id());
@@ -183,13 +180,15 @@ public record Safety(Survey survey) {
                 flaws.isEmpty() ? "" : ": " + flaws);
     }
 
-    /** A pod that stops keeps its data, so the others only have to vote. */
+    /**
+     * A pod that stops keeps its data, so the others only have to vote. A voter counts if nobody
+     * can tell what it stores, because waiting brings no proof and only ends with a kill.
+     */
     private @Nullable String againstStop() {
         List<ClusterMember> voters = here().own().voters();
-        return isMajority(
-                        voters, here().selfId(), voter -> flawOfVoter(voter) == null, voters.size())
+        return isMajority(voters, here().selfId(), voter -> knownFlaw(voter) == null, voters.size())
                 ? null
-                : flaws(voters, here().selfId(), this::flawOfVoter);
+                : flaws(voters, here().selfId(), this::knownFlaw);
     }
 
     /**

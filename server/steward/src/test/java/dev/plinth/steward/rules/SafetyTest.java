@@ -205,9 +205,15 @@ class SafetyTest {
         assertThat(atFollower("UUE", Map.of(2L, 10L, 3L, 10L)).objection(stop)).isNull();
         assertThat(atFollower("UUE", Map.of(2L, 10L, 3L, 9L)).objection(stop))
                 .startsWith("m2 is catching up");
-        assertThat(atFollower("UEE", Map.of()).objection(stop))
-                .isEqualTo(
+        assertThat(atFollower("XEE", Map.of()).objection(new Step.Restart()))
+                .endsWith(
                         "only a leader that runs this release can tell whether m2 stores entries");
+    }
+
+    /** The last pod of a rollback to release 0.4.0 is in this situation. */
+    @Test
+    void voterWhoseDiskNobodyKnowsHoldsUpNoPodAndNoChore() {
+        assertThat(atFollower("UEE", Map.of()).objection(new Step.Stop())).isNull();
         assertThat(atFollower("UEE", Map.of()).trouble(0)).isNull();
     }
 
