@@ -1,0 +1,55 @@
+package dev.plinth.tools.insight;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
+import dev.plinth.server.insight.Diagnosis;
+import dev.plinth.server.insight.Diagnosis.Severity;
+import dev.plinth.steward.survey.AutopilotStatus;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class StewardFindingsTest {
+    private static AutopilotStatus.Member member(String id, String... notes) {
+        return new AutopilotStatus.Member(
+                id, "m" + id, AutopilotStatus.State.ACTIVE, List.of(notes));
+    }
+
+    private static AutopilotStatus status(AutopilotStatus.Member... members) {
+        return new AutopilotStatus(null, List.of(members));
+    }
+
+    @Test
+    void repairThatWaitsIsAWarningAndAChoreIsANote() {
+        AutopilotStatus status =
+                status(
+                        member(
+                                "1",
+                                AutopilotStatus.WAITS + "damaged files are not repaired yet",
+                                AutopilotStatus.HOLDS_BACK + "defragment: m2 is down",
+                                "last: defragment"));
+
+        assertThat(StewardFindings.of(status, "1"))
+                .extracting(Diagnosis::level, Diagnosis::text)
+                .containsExactly(
+                        tuple(Severity.WARNING, "damaged files are not repaired yet"),
+                        tuple(Severity.NOTE, "the autopilot holds back defragment: m2 is down"));
+    }
+
+    @Test
+    void memberOnlyShowsItsOwnReasons() {
+        AutopilotStatus status = status(member("1"), member("2", AutopilotStatus.WAITS + "why"));
+
+        assertThat(StewardFindings.of(status, "1")).isEmpty();
+        assertThat(StewardFindings.of(status, "2")).hasSize(1);
+    }
+
+    @Test
+    void reasonCannotControlTheTerminal() {
+        AutopilotStatus status = status(member("1", AutopilotStatus.WAITS + "\033[2Jm2 is down"));
+
+        assertThat(StewardFindings.of(status, "1").getFirst().text())
+                .endsWith("m2 is down")
+                .doesNotContain("\033");
+    }
+}
