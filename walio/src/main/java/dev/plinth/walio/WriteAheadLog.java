@@ -158,7 +158,11 @@ public final class WriteAheadLog implements AutoCloseable {
         TemporaryFiles.requireNoCreator(disk, directory);
         TemporaryFiles.removeLeftovers(disk, directory);
         CommitTimer timer = new CommitTimer();
-        SegmentAllocator allocator = allocator(disk, clock, directory, options, timer);
+        WritePathChoice choice =
+                WritePathChoice.make(
+                        disk, clock, directory, options, WritePathChoice.CREATE_LIMIT_NANOS);
+        SegmentAllocator allocator =
+                new SegmentAllocator(disk, clock, directory, options, choice, timer::isRunning);
         WriteAheadLog log = null;
         try {
             allocator.start(0, 0);
@@ -231,7 +235,11 @@ public final class WriteAheadLog implements AutoCloseable {
         try {
             TemporaryFiles.removeLeftovers(disk, directory); // first, in case the disk is full
             recovery.clearTail(options.smallestSegmentBytes());
-            allocator = allocator(disk, clock, directory, options, timer);
+            WritePathChoice choice =
+                    WritePathChoice.make(
+                            disk, clock, directory, options, WritePathChoice.OPEN_LIMIT_NANOS);
+            allocator =
+                    new SegmentAllocator(disk, clock, directory, options, choice, timer::isRunning);
             held.adopt(disk, recovery, allocator.writePath().path(), options.sync());
             log =
                     new WriteAheadLog(
@@ -258,13 +266,6 @@ public final class WriteAheadLog implements AutoCloseable {
             LogDirectory.closeAll(recovery.files(), e);
             throw e;
         }
-    }
-
-    private static SegmentAllocator allocator(
-            Disk disk, Clock clock, Path directory, WalOptions options, CommitTimer timer)
-            throws IOException {
-        WritePathChoice choice = WritePathChoice.make(disk, clock, directory, options);
-        return new SegmentAllocator(disk, clock, directory, options, choice, timer::isRunning);
     }
 
     private static void closeSuppressed(AutoCloseable resource, Exception reason) {

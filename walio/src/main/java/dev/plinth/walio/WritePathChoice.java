@@ -33,6 +33,12 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
         }
     }
 
+    /** How long the measurements for a new log may take. */
+    static final long CREATE_LIMIT_NANOS = 2_000_000_000;
+
+    /** The same for an existing log, whose clients are waiting for the restart. */
+    static final long OPEN_LIMIT_NANOS = 300_000_000;
+
     /** Another path must take less than this fraction of the preferred one's time to replace it. */
     private static final double WORTHWHILE = 0.95;
 
@@ -46,7 +52,8 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
         figures = List.copyOf(figures);
     }
 
-    static WritePathChoice make(Disk disk, Clock clock, Path directory, WalOptions options)
+    static WritePathChoice make(
+            Disk disk, Clock clock, Path directory, WalOptions options, long limitNanos)
             throws IOException {
         WritePath wanted = options.writePath().orElse(WritePath.DIRECT_DSYNC);
         boolean isDirect = wanted.isDirect() && DirectWrites.work(disk, directory);
@@ -55,7 +62,8 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
         if (options.writePath().isPresent() || !options.sync()) {
             return unmeasured;
         }
-        List<Timings> measured = new WritePathProbe(disk, clock, directory).measure(isDirect);
+        List<Timings> measured =
+                new WritePathProbe(disk, clock, directory, limitNanos).measure(isDirect);
         return measured.isEmpty() ? unmeasured : byTimings(measured);
     }
 

@@ -14,25 +14,26 @@ import java.util.List;
 /**
  * Measures each {@link WritePath} in the log's own directory. The paths take turns at durably
  * overwriting one block, each in its own temporary file of zeros. This takes about {@code 40 * 4}
- * syncs. On a slow disk, it ends after a third of a second, once each path has three measurements,
- * or without a result after two seconds. One thread.
+ * syncs. On a slow disk, it ends after a sixth of its time limit, once each path has three
+ * measurements, or without a result at the limit. One thread.
  */
 final class WritePathProbe {
     private static final int BLOCK = 4096;
     private static final int WARM_UP_ROUNDS = 8;
     private static final int ROUNDS = 32;
     private static final int ROUNDS_MIN = 3;
-    private static final long BUDGET_NANOS = 333_000_000;
-    private static final long LIMIT_NANOS = 2_000_000_000;
+    private static final int BUDGETS_IN_LIMIT = 6;
 
     private final Disk disk;
     private final Clock clock;
     private final Path directory;
+    private final long limitNanos;
 
-    WritePathProbe(Disk disk, Clock clock, Path directory) {
+    WritePathProbe(Disk disk, Clock clock, Path directory, long limitNanos) {
         this.disk = disk;
         this.clock = clock;
         this.directory = directory;
+        this.limitNanos = limitNanos;
     }
 
     /** A path with its file and its measurements. */
@@ -74,7 +75,7 @@ final class WritePathProbe {
      */
     List<Timings> measure(boolean isDirectPossible) throws IOException {
         List<Lane> lanes = new ArrayList<>();
-        long giveUp = clock.monotonicNanos() + LIMIT_NANOS;
+        long giveUp = clock.monotonicNanos() + limitNanos;
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment zeros = arena.allocate((long) (WARM_UP_ROUNDS + ROUNDS) * BLOCK, BLOCK);
             for (WritePath path : WritePath.values()) {
@@ -124,7 +125,7 @@ final class WritePathProbe {
 
     /** Returns false if the disk was too slow for enough measurements. */
     private boolean run(List<Lane> lanes, MemorySegment block, long giveUp) throws IOException {
-        long end = clock.monotonicNanos() + BUDGET_NANOS;
+        long end = clock.monotonicNanos() + limitNanos / BUDGETS_IN_LIMIT;
         for (int round = 0; round < WARM_UP_ROUNDS + ROUNDS; round++) {
             boolean isLate = clock.monotonicNanos() > end;
             if (isLate && lanes.stream().allMatch(lane -> lane.nanos.size() >= ROUNDS_MIN)) {

@@ -41,7 +41,8 @@ class BackgroundWorkTest {
     }
 
     private SegmentAllocator allocator() throws IOException {
-        WritePathChoice choice = WritePathChoice.make(disk, clock, WAL, OPTIONS);
+        WritePathChoice choice =
+                WritePathChoice.make(disk, clock, WAL, OPTIONS, WritePathChoice.CREATE_LIMIT_NANOS);
         return new SegmentAllocator(disk, clock, WAL, OPTIONS, choice, () -> false);
     }
 

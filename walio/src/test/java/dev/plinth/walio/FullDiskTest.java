@@ -153,7 +153,8 @@ class FullDiskTest {
     @Test
     void failedAttemptDoesNotFreeTheNameOfTheTakenSegment() throws IOException {
         disk.createDirectory(WAL, Disk.OWNER_DIRECTORY);
-        WritePathChoice choice = WritePathChoice.make(disk, clock, WAL, options);
+        WritePathChoice choice =
+                WritePathChoice.make(disk, clock, WAL, options, WritePathChoice.CREATE_LIMIT_NANOS);
         // Its filler thread never starts. This test does its work.
         try (SegmentAllocator allocator =
                 new SegmentAllocator(disk, clock, WAL, options, choice, () -> false)) {

@@ -14,6 +14,7 @@ import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,14 +33,18 @@ class WritePathChoiceTest {
     }
 
     private WritePathChoice choose() throws IOException {
-        return WritePathChoice.make(disk, clock, WAL, OPTIONS);
+        return WritePathChoice.make(disk, clock, WAL, OPTIONS, WritePathChoice.CREATE_LIMIT_NANOS);
     }
 
     @Test
     void configuredPathIsNotMeasured() throws IOException {
         WritePathChoice choice =
                 WritePathChoice.make(
-                        disk, clock, WAL, OPTIONS.withWritePath(WritePath.BUFFERED_DSYNC));
+                        disk,
+                        clock,
+                        WAL,
+                        OPTIONS.withWritePath(WritePath.BUFFERED_DSYNC),
+                        WritePathChoice.CREATE_LIMIT_NANOS);
         assertThat(choice.path()).isEqualTo(WritePath.BUFFERED_DSYNC);
         assertThat(choice.figures()).isEmpty();
         assertThat(disk.faults().changingCalls()).isZero();
@@ -137,6 +142,20 @@ class WritePathChoiceTest {
         assertThat(disk.openFileCount()).isZero();
     }
 
+    @Test
+    void openingALogOnASlowDiskMeasuresOnlyBriefly() throws IOException {
+        Path directory = WAL.resolve("log");
+        WalOptions small = OPTIONS.withSegmentBytes(1 << 16);
+        WriteAheadLog.create(disk, clock, directory, new byte[] {1}, small).close();
+        Predicate<Path> isProbe = path -> path.getFileName().toString().startsWith("probe-");
+        for (int sync = 1; sync <= 100; sync++) {
+            disk.faults().stall(CallKind.SYNC, isProbe, sync, () -> clock.advance(100_000_000));
+        }
+        long start = clock.wallMillis();
+        WriteAheadLog.open(disk, clock, directory, SnapshotMark.START, 0, small).close();
+        assertThat(clock.wallMillis() - start).isBetween(300L, 400L);
+    }
+
     /** A start must not take long just to find the best way to write. */
     @ParameterizedTest
     @ValueSource(longs = {300, 1100})
@@ -154,7 +173,12 @@ class WritePathChoiceTest {
     @Test
     void everyPathWorksOnTheRealDisk(@TempDir Path directory) throws IOException {
         WritePathChoice choice =
-                WritePathChoice.make(new LinuxDisk(), new SystemClock(), directory, OPTIONS);
+                WritePathChoice.make(
+                        new LinuxDisk(),
+                        new SystemClock(),
+                        directory,
+                        OPTIONS,
+                        WritePathChoice.CREATE_LIMIT_NANOS);
         assertThat(choice.figures()).isNotEmpty().allMatch(figure -> figure.medianNanos() > 0);
         assertThat(directory).isEmptyDirectory();
     }
