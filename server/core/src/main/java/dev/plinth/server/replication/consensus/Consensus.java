@@ -235,7 +235,10 @@ public final class Consensus implements AutoCloseable {
                         timeline.rounds(),
                         settings.isOneRoundTrip());
         inbox = new RaftInbox(node, raftLog);
-        StatusPublisher publisher = new StatusPublisher(node, localId, confState, clock, raftLog);
+        // A first election takes up to two timeouts. Until then, health checks wait for its result.
+        long firstLeaderNanos = 2L * settings.electionTicks() * settings.tickNanos();
+        StatusPublisher publisher =
+                new StatusPublisher(node, localId, confState, firstLeaderNanos, clock, raftLog);
         if (settings.drivesWorkers()) {
             publisher.addListener(inbox::follow);
         }

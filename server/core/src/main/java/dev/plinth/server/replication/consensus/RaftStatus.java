@@ -24,12 +24,13 @@ public record RaftStatus(
         long lastLeaderLossNanos,
         long leaderDueNanos,
         long leaderChanges) {
-    static final RaftStatus INITIAL = new RaftStatus(0, 0, false, 0, 0, Long.MIN_VALUE, 0, 0);
+    /** The status of a member that has just started, and has not heard of a leader yet. */
+    static RaftStatus initial(long leaderDueNanos) {
+        return new RaftStatus(0, 0, false, 0, 0, Long.MIN_VALUE, leaderDueNanos, 0);
+    }
 
-    /** Whether there is a leader, or its successor is not overdue yet. */
+    /** Whether there is a leader, or the next one is not overdue yet. */
     boolean expectsLeader(Clock clock) {
-        return leaderId != 0
-                || (lastLeaderLossNanos != Long.MIN_VALUE
-                        && leaderDueNanos - clock.monotonicNanos() > 0);
+        return leaderId != 0 || leaderDueNanos - clock.monotonicNanos() > 0;
     }
 }

@@ -26,10 +26,21 @@ final class StatusPublisher {
     private final List<Consumer<RaftStatus>> listeners = new ArrayList<>();
     private ConfState members;
     private long leaderDueNanos;
-    private volatile RaftStatus status = RaftStatus.INITIAL;
+    private volatile RaftStatus status;
     private volatile SortedMap<Long, ProgressStatus> progress = Collections.emptySortedMap();
 
-    StatusPublisher(RawNode node, long localId, ConfState members, Clock clock, Log log) {
+    /**
+     * @param firstLeaderNanos how long after the start a leader is expected
+     */
+    StatusPublisher(
+            RawNode node,
+            long localId,
+            ConfState members,
+            long firstLeaderNanos,
+            Clock clock,
+            Log log) {
+        this.leaderDueNanos = clock.monotonicNanos() + firstLeaderNanos;
+        this.status = RaftStatus.initial(leaderDueNanos);
         this.node = node;
         this.localId = localId;
         this.members = members;

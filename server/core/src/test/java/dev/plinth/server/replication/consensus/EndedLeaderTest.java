@@ -85,6 +85,19 @@ final class EndedLeaderTest {
         assertThat(member.expectsLeader()).isFalse();
     }
 
+    @Test
+    void restartedMemberExpectsALeaderForTwoElectionTimeouts() {
+        cluster.stop(leader);
+        cluster.stop((leader + 2) % 3);
+        cluster.restart(follower);
+        ConsensusMember member = cluster.at(follower).consensus.member();
+        cluster.pass(19 * OneMember.TICK_NANOS);
+        assertThat(member.leaderId()).isZero();
+        assertThat(member.expectsLeader()).isTrue();
+        cluster.pass(OneMember.TICK_NANOS);
+        assertThat(member.expectsLeader()).isFalse();
+    }
+
     private MemberCluster.Read ensureLeadership() {
         MemberCluster.Read confirmation = new MemberCluster.Read();
         cluster.at(leader).consensus.member().ensureLeadership(confirmation);
