@@ -283,12 +283,12 @@ public final class MemoryBudget {
         return paused;
     }
 
-    /** Has a timer call {@link #secondPassed}, only while something arrives or waits. */
+    /** Has a timer call {@link #secondPassed}, only while something arrives, waits or is unread. */
     public void countSecondsOn(ScheduledExecutorService newTimer) {
         timer = newTimer;
     }
 
-    /** Call this after a request has begun to arrive or to wait, or a stream to wait. */
+    /** Call this after a request has begun to arrive, a call to wait, or a response to be sent. */
     void planSecond() {
         ScheduledExecutorService present = timer;
         if (present != null
@@ -307,7 +307,10 @@ public final class MemoryBudget {
             secondPassed();
         } finally {
             isSecondPlanned.set(false);
-            if (!arriving.isEmpty() || waitingCalls() > 0 || !backlogWaiters.isEmpty()) {
+            if (!arriving.isEmpty()
+                    || waitingCalls() > 0
+                    || !backlogWaiters.isEmpty()
+                    || paused.hasHolders()) {
                 planSecond();
             }
         }
@@ -320,9 +323,7 @@ public final class MemoryBudget {
         }
         incoming.secondPassed();
         outgoing.secondPassed();
-        if (outgoing.waiting() > 0) {
-            paused.secondPassed();
-        }
+        paused.secondPassed();
         if (waitingCalls() > 0) {
             fellShort();
         }

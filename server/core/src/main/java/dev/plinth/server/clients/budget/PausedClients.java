@@ -6,21 +6,37 @@ import dev.plinth.server.rpc.Call;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Takes the memory for responses back from clients that have stopped reading, when other calls need
  * it. A client can pause or vanish, and its connection may then stay open for hours.
  *
- * <p>A pause is free as long as it harms nobody. Only while another call has waited for a whole
- * second does this end paused calls, the oldest first, and no more of them than that call needs.
+ * <p>The member cannot see a client read. It sees the client take a large amount at once whenever
+ * the flow-control window reopens, and nothing in between. So each amount earns the client the time
+ * in which a slow reader would consume it, and a pause only begins after that time.
  *
- * <p>Any thread. A response costs an allocation, and takes this object's lock twice.
+ * <p>A pause is free as long as it harms nobody. Only while another call has waited for a whole
+ * second does this end paused calls, the oldest first, and only those whose memory lets that call
+ * go on.
+ *
+ * <p>Any thread. A response costs an allocation, takes this object's lock twice, and adds a task to
+ * its loop for each second that it lasts.
  */
 final class PausedClients {
-    /** A client has paused if it took little in so many seconds in a row. */
+    /** A client has paused if it took little for so many seconds beyond the time it has earned. */
     private static final int PAUSED_SECONDS = 2;
 
     private static final int PROGRESS_BYTES_MIN = 4096;
+
+    /** Each such amount that a client takes earns it one second. */
+    private static final int SLOW_BYTES_PER_SECOND = 64 << 10;
+
+    /** The longest that a client may take nothing. Calls that wait are refused after twice that. */
+    private static final int SILENT_SECONDS_MAX = 15;
+
+    private static final long UNREAD_BYTES_MAX =
+            (long) (SILENT_SECONDS_MAX - PAUSED_SECONDS) * SLOW_BYTES_PER_SECOND;
 
     private final MemoryBudget memory;
 
@@ -39,7 +55,14 @@ final class PausedClients {
         holders.remove(reservation);
     }
 
-    /** Call this once a second while calls wait for the memory of their responses. */
+    synchronized boolean hasHolders() {
+        return !holders.isEmpty();
+    }
+
+    /**
+     * Call this once a second while there are holders, also if nobody waits. Otherwise a call that
+     * begins to wait would have to sit out a pause that began long ago.
+     */
     void secondPassed() {
         for (Holder holder : all()) {
             // Checks that pile up on a busy loop would run at once, and look like a pause.
@@ -48,10 +71,30 @@ final class PausedClients {
                 holder.call.later(holder::check);
             }
         }
+        endNext();
     }
 
     private synchronized List<Holder> all() {
         return List.copyOf(holders.values());
+    }
+
+    /** Calls end one after the other, because each end changes who waits and for how much. */
+    private void endNext() {
+        Holder next = nextToEnd();
+        if (next != null && !next.isEndDue) {
+            next.isEndDue = true;
+            next.call.later(next::endIfStillNeeded);
+        }
+    }
+
+    private @Nullable Holder nextToEnd() {
+        if (memory.poolOf(Use.READS).waiting() == 0) {
+            return null;
+        }
+        List<Holder> paused = all().stream().filter(Holder::hasPaused).toList();
+        long[] amounts = paused.stream().mapToLong(one -> one.reservation.heldBytes()).toArray();
+        int index = memory.poolOf(Use.READS).firstNeededOf(amounts);
+        return index < 0 ? null : paused.get(index);
     }
 
     /** A call that holds memory until its client reads. It is checked on the call's loop. */
@@ -59,34 +102,64 @@ final class PausedClients {
         private final Reservation reservation;
         private final Call call;
         private long takenBefore = -PROGRESS_BYTES_MIN;
-        private int pausedSeconds;
+
+        /** What a slow client would still have to read before it asks for more. */
+        private long unreadBytes;
+
+        private volatile int pausedSeconds;
         private volatile boolean isCheckDue;
+        private volatile boolean isEndDue;
 
         Holder(Reservation reservation, Call call) {
             this.reservation = reservation;
             this.call = call;
         }
 
+        boolean hasPaused() {
+            return pausedSeconds >= PAUSED_SECONDS;
+        }
+
         void check() {
             isCheckDue = false;
-            long taken = call.takenBytes();
-            // A call that is ready for more waits for the server, not for its client.
-            boolean keepsUp = call.isReady() || Math.abs(taken - takenBefore) >= PROGRESS_BYTES_MIN;
-            takenBefore = taken;
-            pausedSeconds = keepsUp ? 0 : pausedSeconds + 1;
-            long bytes = reservation.heldBytes();
-            if (pausedSeconds >= PAUSED_SECONDS
-                    && bytes > 0
-                    && memory.poolOf(Use.READS).hasLongWait()) {
-                evict(bytes);
+            if (noteProgress()) {
+                return;
+            }
+            if (unreadBytes >= SLOW_BYTES_PER_SECOND) {
+                unreadBytes -= SLOW_BYTES_PER_SECOND;
+            } else {
+                pausedSeconds = Math.min(pausedSeconds + 1, PAUSED_SECONDS);
             }
         }
 
-        private void evict(long bytes) {
-            String why = "but its client has stopped reading, and others wait";
-            call.evict(ErrorMapping.status(memory.refusal(Use.READS, bytes, why)));
-            // At once, so that the next holder sees whether somebody still waits.
-            reservation.close();
+        /** Returns whether the client has kept up since this was last called. */
+        private boolean noteProgress() {
+            long taken = call.takenBytes();
+            long bytes = Math.abs(taken - takenBefore);
+            // The first amount only fills the window, which reopens when half of it has been read.
+            earn(takenBefore <= 0 ? bytes / 2 : bytes);
+            takenBefore = taken;
+            // A call that is ready for more waits for the server, not for its client.
+            boolean keepsUp = call.isReady() || bytes >= PROGRESS_BYTES_MIN;
+            if (keepsUp) {
+                pausedSeconds = 0;
+            }
+            return keepsUp;
+        }
+
+        private void earn(long bytes) {
+            unreadBytes = Math.min(unreadBytes + bytes, UNREAD_BYTES_MAX);
+        }
+
+        void endIfStillNeeded() {
+            isEndDue = false;
+            if (!noteProgress() && equals(nextToEnd())) {
+                String why = "but its client has stopped reading, and others wait";
+                long bytes = reservation.heldBytes();
+                call.evict(ErrorMapping.status(memory.refusal(Use.READS, bytes, why)));
+                // At once, so that the next choice sees who still waits.
+                reservation.close();
+            }
+            endNext();
         }
     }
 }

@@ -189,6 +189,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         if (memory.isBounded() && !dependsOnClient) {
             dependsOnClient = true;
             memory.paused().add(this, call);
+            memory.planSecond();
             if (held == CLOSED) {
                 memory.paused().remove(this);
             }

@@ -1,6 +1,7 @@
 package dev.plinth.server.shared.memory;
 
 import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.SequencedMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
@@ -21,6 +22,9 @@ public final class MemoryPool {
 
     /** Waiters give up after so many seconds in which none of their size has got its memory. */
     static final int STALLED_SECONDS_MAX = 30;
+
+    /** From then on, the first waiter is about to be turned away, and those behind it count too. */
+    private static final int LAST_CHANCE_SECONDS = STALLED_SECONDS_MAX - 3;
 
     private static final int RESERVE_PARTS = 16;
 
@@ -45,6 +49,15 @@ public final class MemoryPool {
 
         volatile int waiting;
         int stalledSeconds;
+    }
+
+    /** What the small and the large amounts would take. */
+    private record Taken(long small, long large) {
+        Taken with(long bytes, int sign) {
+            return bytes <= SMALL_BYTES_MAX
+                    ? new Taken(small + sign * bytes, large)
+                    : new Taken(small, large + sign * bytes);
+        }
     }
 
     private final LongSupplier roomBytes;
@@ -76,13 +89,54 @@ public final class MemoryPool {
         return small.waiting + large.waiting;
     }
 
-    /** Whether somebody has waited for at least a whole second. */
-    public synchronized boolean hasLongWait() {
-        return hasLongWait(small) || hasLongWait(large);
+    /**
+     * Chooses which amount to take back for a waiter that is next in line and has waited for a
+     * whole second. The amount belongs to a set that makes enough room for that waiter, and from
+     * which none can be left out.
+     *
+     * @param amounts taken amounts that could be taken back; earlier ones are preferred
+     * @return the amount's index, or -1 if nobody needs them or all of them would not be enough
+     */
+    public synchronized int firstNeededOf(long[] amounts) {
+        Taken rest = new Taken(small.taken.get(), large.taken.get());
+        for (long amount : amounts) {
+            rest = rest.with(amount, -1);
+        }
+        int index = firstNeededOf(amounts, rest, small);
+        return index >= 0 ? index : firstNeededOf(amounts, rest, large);
     }
 
-    private boolean hasLongWait(Lane lane) {
-        return !lane.waiters.isEmpty() && seconds - lane.waiters.firstEntry().getValue() > 1;
+    private int firstNeededOf(long[] amounts, Taken rest, Lane lane) {
+        for (Map.Entry<Waiter, Long> waiter : lane.waiters.entrySet()) {
+            long bytes = waiter.getKey().bytes();
+            if (seconds - waiter.getValue() > 1 && fitsBeside(bytes, rest)) {
+                return firstNeededFor(bytes, amounts, rest);
+            }
+            if (lane.stalledSeconds < LAST_CHANCE_SECONDS) {
+                break;
+            }
+        }
+        return -1;
+    }
+
+    /** Spares each amount, from the last to the first, beside which the waiter still fits. */
+    private int firstNeededFor(long bytes, long[] amounts, Taken rest) {
+        Taken spared = rest;
+        int first = -1;
+        for (int i = amounts.length - 1; i >= 0; i--) {
+            Taken more = spared.with(amounts[i], 1);
+            if (fitsBeside(bytes, more)) {
+                spared = more;
+            } else if (amounts[i] > 0) {
+                first = i;
+            }
+        }
+        return first;
+    }
+
+    private boolean fitsBeside(long bytes, Taken taken) {
+        long ofSameSize = bytes <= SMALL_BYTES_MAX ? taken.small() : taken.large();
+        return bytes <= limitFor(bytes, taken.small(), taken.large()) - ofSameSize;
     }
 
     /** Takes an amount if it fits and has nobody to wait behind. */
@@ -116,23 +170,24 @@ public final class MemoryPool {
         long before;
         do {
             before = taken.get();
-            if (bytes - replacedBytes > limitFor(bytes) - before) {
+            if (bytes - replacedBytes
+                    > limitFor(bytes, small.taken.get(), large.taken.get()) - before) {
                 return false;
             }
         } while (!taken.compareAndSet(before, before + bytes));
         return true;
     }
 
-    /** How much all amounts of this size may take together now. */
-    private long limitFor(long bytes) {
+    /** How much all amounts of this size may take together, beside those of the other size. */
+    private long limitFor(long bytes, long smallBytes, long largeBytes) {
         long room = roomBytes.getAsLong();
         long reserve = room / RESERVE_PARTS;
         if (bytes > room / 2) {
             return largestBytes.getAsLong();
         }
         return bytes <= SMALL_BYTES_MAX
-                ? Math.max(reserve, room - large.taken.get())
-                : room - Math.max(reserve, small.taken.get());
+                ? Math.max(reserve, room - largeBytes)
+                : room - Math.max(reserve, smallBytes);
     }
 
     /** Queues a waiter. It may be told within this call. */

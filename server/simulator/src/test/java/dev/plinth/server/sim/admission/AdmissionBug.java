@@ -14,6 +14,10 @@ enum AdmissionBug {
     PAUSED_CLIENTS_KEEP_THEIR_MEMORY(
             "budget.MemoryBudget", "secondPassed", withoutCall("PausedClients", "secondPassed")),
 
+    /** A client that reads slowly through a large window counts as paused. */
+    SLOW_READER_EARNS_NO_TIME(
+            "budget.PausedClients$Holder", "earn", PlantedBug.atStart(CodeBuilder::return_)),
+
     /** A range stream holds far more than its part, as if it did not know the size. */
     STREAM_RESERVES_FOR_THE_WORST_CASE("api.RangeStream$Output", "trySend", maxForMin()),
 

@@ -44,7 +44,10 @@ public final class AdmissionSimulation {
     /** Enough for a slow client's longest response, and for writes that were lost to time out. */
     private static final long CALL_NANOS_MAX = 10 * SECOND;
 
-    /** At worst, each rude call gets the memory alone, and keeps it until it counts as paused. */
+    /**
+     * At worst, each rude call gets the memory alone, and keeps it until it counts as paused. That
+     * takes this long, plus the time in which a slow client would read what it has taken.
+     */
     private static final long NANOS_PER_RUDE_CALL = 4 * SECOND;
 
     /**
@@ -263,7 +266,10 @@ public final class AdmissionSimulation {
 
     private void requireServed(Request request, int index, Conduct conduct) {
         long begun = time.now();
-        long bound = CALL_NANOS_MAX + NANOS_PER_RUDE_CALL * port(index).openCalls().size();
+        long bound = CALL_NANOS_MAX;
+        for (SimulatedCall open : port(index).openCalls()) {
+            bound += NANOS_PER_RUDE_CALL + open.conduct().readingNanos(Requests.RESPONSE_BYTES_MAX);
+        }
         SimulatedCall call = start(request, index, conduct);
         BooleanSupplier hasAll = () -> call.pairs() >= request.pairs();
         if (!await(

@@ -31,6 +31,10 @@ final class Requests {
     private static final int LARGE_KEYS = 22;
 
     private static final int LARGE_BYTES = 48 << 10;
+
+    /** About the size of the longest response. */
+    static final int RESPONSE_BYTES_MAX = LARGE_KEYS * LARGE_BYTES;
+
     private static final int SMALL_KEYS = 4;
     private static final int SMALL_BYTES = 100;
 

@@ -9,7 +9,7 @@ import java.util.random.RandomGenerator;
 /**
  * Clients that come in groups, and misbehave in the same way: they pause within a request or a
  * response, cancel at any moment, or vanish and leave their calls open. Nothing is promised to
- * them.
+ * them. Other groups only read slowly, and a member must not end their calls.
  */
 final class RudeClients {
     private static final int GROUP_CALLS_MAX = 10;
@@ -40,13 +40,14 @@ final class RudeClients {
     void sendGroup(ClientPort port) {
         Connection shared = port.connect();
         Supplier<Connection> connections = random.nextInt(3) == 0 ? () -> shared : port::connect;
-        int kind = random.nextInt(8);
+        int kind = random.nextInt(10);
         boolean vanishes = random.nextBoolean();
         for (int i = 1 + random.nextInt(GROUP_CALLS_MAX); i > 0; i--) {
             Connection connection = connections.get();
             switch (kind) {
                 case 0, 1, 2, 3 -> pauseReading(connection, vanishes);
                 case 4, 5 -> pauseSending(connection, vanishes);
+                case 6, 7 -> readSlowly(connection);
                 default -> cancelSoon(connection);
             }
         }
@@ -56,6 +57,12 @@ final class RudeClients {
         long bytes = random.nextBoolean() ? random.nextInt(2) << 16 : random.nextInt(600_000);
         Request request = random.nextInt(5) == 0 ? requests.any() : requests.longRead();
         pause(start(request, connection, Conduct.PROMPT.takingOnly(bytes)), vanishes);
+    }
+
+    private void readSlowly(Connection connection) {
+        int window = (64 << 10) << random.nextInt(5);
+        int rate = Conduct.BYTES_PER_SECOND_MIN << random.nextInt(3);
+        var _ = start(requests.longRead(), connection, Conduct.PROMPT.readingThrough(window, rate));
     }
 
     private void pauseSending(Connection connection, boolean vanishes) {

@@ -42,6 +42,8 @@ final class SimulatedCall extends Call {
     private int pairs;
     private long writtenBytes;
     private long takenBytes;
+    private long acknowledgedBytes;
+    private boolean isUpdateDue;
     private int lastMessageBytes;
     private boolean isTakeDue;
     private boolean hasPaused;
@@ -106,6 +108,10 @@ final class SimulatedCall extends Call {
     /** Null until the call is over. */
     @Nullable Status status() {
         return isOver ? end : null;
+    }
+
+    Conduct conduct() {
+        return conduct;
     }
 
     boolean isEvicted() {
@@ -277,19 +283,39 @@ final class SimulatedCall extends Call {
         }
         boolean wasReady = isReady();
         long wanted = Math.min(writtenBytes, conduct.takenBytesMax());
-        takenBytes = Math.min(wanted, takenBytes + conduct.stepBytes());
+        takenBytes =
+                Math.min(wanted, takenBytes + Math.min(conduct.stepBytes(), openWindowBytes()));
         if (takenBytes == writtenBytes && end != null) {
             finish(end);
             listener.ended();
             return;
         }
-        if (takenBytes < wanted) {
+        planWindowUpdate();
+        if (takenBytes < wanted && openWindowBytes() > 0) {
             planTake();
-        } else if (takenBytes < writtenBytes) {
+        } else if (takenBytes == wanted && takenBytes < writtenBytes) {
             hasPaused = true;
         }
         if (!wasReady && isReady()) {
             listener.ready();
+        }
+    }
+
+    private long openWindowBytes() {
+        return conduct.windowBytes() - (takenBytes - acknowledgedBytes);
+    }
+
+    private void planWindowUpdate() {
+        long half = conduct.windowBytes() / 2;
+        if (!isUpdateDue && takenBytes - acknowledgedBytes >= half) {
+            isUpdateDue = true;
+            Runnable update =
+                    () -> {
+                        isUpdateDue = false;
+                        acknowledgedBytes += half;
+                        planTake();
+                    };
+            port.time.after(conduct.halfWindowNanos(), () -> later(update));
         }
     }
 
