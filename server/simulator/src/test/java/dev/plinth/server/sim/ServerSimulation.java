@@ -34,6 +34,9 @@ final class ServerSimulation {
     /** How many entries a member may lag behind while clients write. */
     private static final int LAG_MAX = 50;
 
+    /** After how many election timeouts clients ease the load on members with tiny limits. */
+    private static final int OVERLOAD_ELECTIONS = 10;
+
     /** Statistics of a run. */
     record Totals(
             long events,
@@ -189,6 +192,17 @@ final class ServerSimulation {
     private void requireService(List<SimulatedMember> healthy, Runnable afterwards) {
         ProgressCheck check = new ProgressCheck(time, options, healthy, prober, workload);
         check.start(afterwards);
+        if (options.catchUpBytes() < Workload.entryBytesMax(options)) {
+            // A leader that keeps less than one entry sends a busy follower one snapshot after the
+            // other, and each of them ends the follower's writes. Only less load can end that.
+            time.after(
+                    OVERLOAD_ELECTIONS * options.electionNanos(),
+                    () -> {
+                        if (!check.isPassed()) {
+                            clients.forEach(client -> client.slowDown(options.electionNanos()));
+                        }
+                    });
+        }
         await("the probes are served", check::isPassed);
     }
 

@@ -54,6 +54,7 @@ public final class SimulatedClient {
 
     private boolean isStopped;
     private int preferred;
+    private long pauseNanosMin;
 
     /** The current request; null between requests. */
     private @Nullable Operation pending;
@@ -92,6 +93,11 @@ public final class SimulatedClient {
         isStopped = true;
     }
 
+    /** From now on, waits at least this long between two requests. */
+    void slowDown(long nanos) {
+        pauseNanosMin = nanos;
+    }
+
     /** Sends large puts to one member at a fixed rate, whether it responds or not. */
     void flood() {
         StoreSlot asked = SimulatedMember.any(members, random);
@@ -122,7 +128,9 @@ public final class SimulatedClient {
     }
 
     private void next(long pause) {
-        time.after(isHolder ? options.electionNanos() / 10 : pause, this::ask);
+        time.after(
+                isHolder ? options.electionNanos() / 10 : Math.max(pause, pauseNanosMin),
+                this::ask);
     }
 
     private void ask() {
