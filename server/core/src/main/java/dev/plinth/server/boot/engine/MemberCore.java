@@ -19,6 +19,7 @@ import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.SnapshotKeeper;
 import dev.plinth.server.replication.consensus.TieredStorage;
+import dev.plinth.server.replication.hashes.SuspectSnapshots;
 import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
@@ -175,11 +176,9 @@ public record MemberCore(
                         clock,
                         recorder);
         consensus.applyWith(applier::apply);
-        PinnedStates states =
-                new PinnedStates(
-                        backend,
-                        consensus.applyLoop()::viewAt,
-                        () -> engine.alarms().suspects(engine.membership().localId()));
+        SuspectSnapshots guard =
+                new SuspectSnapshots(consensus.member(), engine.alarms(), config, clock, log);
+        PinnedStates states = new PinnedStates(backend, consensus.applyLoop()::viewAt, guard);
         return new MemberCore(consensus, applier, auth, quota, recorder, received, states);
     }
 

@@ -17,6 +17,9 @@ import java.util.concurrent.CompletableFuture;
  * itself. An etcd or release 0.4.0 does not, so after a while a trusted voter asks for the
  * leadership.
  *
+ * <p>Suspects that are a majority of the voters do not make way, since their accuser may be the one
+ * with the wrong keys. They do not take the leadership from it either.
+ *
  * <p>The pause between attempts grows, because a successor that is damaged hands the leadership
  * back.
  */
@@ -87,7 +90,9 @@ public final class CorruptionHandover {
     }
 
     private boolean mustGo(long leaderId) {
-        return leaderId != 0 && succession.isSuspect().test(leaderId);
+        return leaderId != 0
+                && succession.isSuspect().test(leaderId)
+                && succession.isDoubted(leaderId);
     }
 
     private boolean canLead() {

@@ -6,6 +6,7 @@ import dev.plinth.server.replication.leadership.Successors;
 import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.state.cluster.ClusterMember;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -32,8 +33,8 @@ public record Succession(
     private static final long PROBE_NANOS = 250_000_000L;
 
     /**
-     * Completes on the raft loop; empty if no other voter is connected. A suspect is only chosen if
-     * no other voter has caught up.
+     * Completes on the raft loop; empty if no other voter is connected. A voter that is {@linkplain
+     * #isDoubted doubted} is only chosen if no other has caught up.
      *
      * @param tried the last successor, which comes after its equals; 0 for none
      */
@@ -46,7 +47,7 @@ public record Succession(
                 probed,
                 (status, ids) -> {
                     OptionalLong any = Successors.choose(status, committed, ids, tried, isReached);
-                    if (any.isEmpty() || !isSuspect.test(any.getAsLong())) {
+                    if (any.isEmpty() || !isDoubted(any.getAsLong())) {
                         return any;
                     }
                     OptionalLong trusted =
@@ -57,7 +58,7 @@ public record Succession(
     }
 
     /**
-     * Chooses among the voters that are no suspects and have just stored an entry; may be empty.
+     * Chooses among the voters that are not doubted and have just stored an entry; may be empty.
      */
     CompletableFuture<OptionalLong> chooseTrusted(long tried) {
         long fresh = member.committedIndex() + 1;
@@ -67,13 +68,29 @@ public record Succession(
                         Successors.chooseTrusted(status, fresh, ids, tried, this::isTrusted));
     }
 
-    /** Whether another voter is connected that is no suspect. */
+    /**
+     * Whether a member belongs to the side that should not lead. Usually that is the suspects. But
+     * a leader that runs etcd names all who differ from it, so if most voters are suspects, their
+     * accuser is more likely to be wrong than they are.
+     */
+    boolean isDoubted(long id) {
+        return isSuspect.test(id) != areMostVotersSuspects();
+    }
+
+    private boolean areMostVotersSuspects() {
+        List<ClusterMember> voters =
+                member.members().stream().filter(each -> !each.isLearner()).toList();
+        return voters.stream().filter(each -> isSuspect.test(each.id())).count()
+                > voters.size() / 2;
+    }
+
+    /** Whether another voter is connected that is not doubted. */
     boolean hasTrustedVoter() {
         return others().anyMatch(this::isTrusted);
     }
 
     private boolean isTrusted(long id) {
-        return isReached.test(id) && !isSuspect.test(id);
+        return isReached.test(id) && !isDoubted(id);
     }
 
     private LongStream others() {

@@ -272,7 +272,8 @@ public final class ConfigRules {
                 catchUpEntries == 0 ? CATCH_UP_ENTRIES : catchUpEntries,
                 flags.numberOr("snapshot-catchup-bytes", 0),
                 catchesUpFromDisk(),
-                flags.bool("one-round-trip"));
+                flags.bool("one-round-trip"),
+                flags.bool("allow-suspect-snapshots"));
     }
 
     /**

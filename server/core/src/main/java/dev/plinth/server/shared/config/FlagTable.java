@@ -381,6 +381,11 @@ public final class FlagTable {
                 "allow-lost-log",
                 "false",
                 "Start even if the end of the log is missing. The newest writes may be lost.");
+        bool(
+                "allow-suspect-snapshots",
+                "false",
+                "Overwrite the keys of a voter that is far behind although the alarm CORRUPT suspects"
+                        + " this member, if the cluster commits nothing otherwise.");
         uint64(
                 "memory-budget-bytes",
                 AUTO,

@@ -190,6 +190,8 @@ public record ServerConfig(
      * @param catchUpBytes maximum size of these entries; 0 for a fraction of the heap
      * @param catchesUpFromDisk whether older entries for slow followers come from the files
      * @param isOneRoundTrip whether followers learn of commits and confirm reads by themselves
+     * @param allowsSuspectSnapshots whether keys that may be wrong may overwrite those of a voter
+     *     that the quorum needs
      */
     public record Raft(
             long tickMillis,
@@ -200,7 +202,8 @@ public record ServerConfig(
             long catchUpEntries,
             long catchUpBytes,
             boolean catchesUpFromDisk,
-            boolean isOneRoundTrip) {
+            boolean isOneRoundTrip,
+            boolean allowsSuspectSnapshots) {
         public int electionTicks() {
             return (int) (electionMillis / tickMillis);
         }

@@ -13,7 +13,6 @@ import dev.plinth.server.state.cluster.V2Store;
 import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
 
@@ -22,20 +21,22 @@ import java.util.function.Supplier;
  * and adds its index and the cluster's members to the message that announces it.
  */
 public final class PinnedStates implements SnapshotSource {
+    /** Decides whether a member may get this member's keys. Any thread. */
+    public interface Guard {
+        /** Returns if the member may get them. */
+        void check(long receiverId) throws SuspectKeysException;
+    }
+
     private final Supplier<Backend> backend;
     private final LongFunction<ClusterView> viewAt;
-    private final BooleanSupplier isSuspect;
+    private final Guard guard;
     private final AtomicBoolean hasMetDamage = new AtomicBoolean();
 
     /**
      * @param viewAt returns the cluster's state at an index
-     * @param isSuspect whether this member may have wrong keys
      */
-    public PinnedStates(
-            Supplier<Backend> backend,
-            LongFunction<ClusterView> viewAt,
-            BooleanSupplier isSuspect) {
-        this.isSuspect = isSuspect;
+    public PinnedStates(Supplier<Backend> backend, LongFunction<ClusterView> viewAt, Guard guard) {
+        this.guard = guard;
         this.backend = backend;
         this.viewAt = viewAt;
     }
@@ -47,7 +48,7 @@ public final class PinnedStates implements SnapshotSource {
 
     @Override
     public PinnedSnapshot pin(Message message) throws IOException {
-        refuseIfSuspect();
+        guard.check(message.to());
         TransferCopy pinned = backend.get().indexSupport().beginTransfer();
         try {
             BackendSnapshot content = new BackendSnapshot(pinned.transaction());
@@ -63,15 +64,6 @@ public final class PinnedStates implements SnapshotSource {
             }
             pinned.close();
             throw e;
-        }
-    }
-
-    /**
-     * The receiver may have the only right keys, and a copy would give the wrong ones a majority.
-     */
-    private void refuseIfSuspect() throws SuspectKeysException {
-        if (isSuspect.getAsBoolean()) {
-            throw new SuspectKeysException();
         }
     }
 

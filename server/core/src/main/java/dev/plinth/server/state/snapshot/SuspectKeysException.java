@@ -6,9 +6,13 @@ import java.io.IOException;
 public final class SuspectKeysException extends IOException {
     private static final long serialVersionUID = 1L;
 
-    SuspectKeysException() {
+    /**
+     * @param remedy continues the message; empty if the cluster works without the snapshot
+     */
+    public SuspectKeysException(String remedy) {
         super(
-                "this member sends no snapshot while the alarm CORRUPT says that its keys may be wrong;"
-                        + " see \"Members with different keys\" in docs/operate/troubleshooting.md");
+                "this member sends no snapshot while the alarm CORRUPT says that its keys may be wrong"
+                        + remedy
+                        + "; see \"Members with different keys\" in docs/operate/troubleshooting.md");
     }
 }

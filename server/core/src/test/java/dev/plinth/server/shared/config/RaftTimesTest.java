@@ -10,7 +10,8 @@ final class RaftTimesTest {
     @CsvSource({"100, 1000, 2", "100, 700, 1", "100, 800, 2", "500, 5000, 8", "10, 50, 1"})
     void shortestLeaseIsThatOfEtcd(long tickMillis, long electionMillis, long seconds) {
         ServerConfig.Raft raft =
-                new ServerConfig.Raft(tickMillis, electionMillis, true, true, 1, 1, 0, true, true);
+                new ServerConfig.Raft(
+                        tickMillis, electionMillis, true, true, 1, 1, 0, true, true, false);
         assertThat(raft.minLeaseSeconds()).isEqualTo(seconds);
     }
 }

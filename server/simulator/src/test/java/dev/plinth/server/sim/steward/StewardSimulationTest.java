@@ -3,13 +3,13 @@ package dev.plinth.server.sim.steward;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.plinth.server.replication.hashes.SuspectSnapshots;
 import dev.plinth.server.replication.reconfiguration.CorruptionHandover;
 import dev.plinth.server.sim.MutantLoader;
 import dev.plinth.server.sim.PlantedBug;
 import dev.plinth.server.sim.ServerSimulationCampaign;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.server.state.cluster.ClusterMember;
-import dev.plinth.server.state.snapshot.PinnedStates;
 import dev.plinth.steward.Steward;
 import dev.plinth.steward.repair.Rejoin;
 import dev.plinth.steward.repair.Repairs;
@@ -125,8 +125,8 @@ class StewardSimulationTest {
                 Safety.class.getName(), "isSuspect", "quorum|wrong keys", returns(false)),
         /** A leader sends its database whatever the alarm says. */
         SUSPECT_SENDS_SNAPSHOTS(
-                PinnedStates.class.getName(),
-                "refuseIfSuspect",
+                SuspectSnapshots.class.getName(),
+                "check",
                 "wrong keys",
                 PlantedBug.atStart(CodeBuilder::return_)),
         /** A leader that the alarm names stays. */
@@ -208,7 +208,12 @@ class StewardSimulationTest {
     void repairOnMachinesEndsAlthoughItsHelperFails() {
         int seeds = Math.ceilDiv(SEEDS, 2);
         List<String> wanted = List.of("helper fails", "repair", "healed");
-        Set<String> seen = new HashSet<>(run(false, FIRST, seeds).keySet());
+        SortedMap<String, Integer> steps = run(false, FIRST, seeds);
+        if (seeds >= 20) {
+            // A run that cannot heal skips the lasting faults and the last checks.
+            assertThat(steps.get("healed")).isGreaterThan(seeds * 2 / 3);
+        }
+        Set<String> seen = new HashSet<>(steps.keySet());
         // What a seed does changes with the members' code, so it may take a few more.
         for (int more = 0; more < 10 && !seen.containsAll(wanted); more++) {
             seen.addAll(run(false, FIRST + seeds + more, 1).keySet());

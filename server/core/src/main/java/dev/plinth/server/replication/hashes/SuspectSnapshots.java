@@ -1,0 +1,126 @@
+package dev.plinth.server.replication.hashes;
+
+import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.apply.AlarmStore;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.snapshot.PinnedStates;
+import dev.plinth.server.state.snapshot.SuspectKeysException;
+import dev.plinth.walio.io.Clock;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Decides whether a leader that the alarm CORRUPT suspects sends a snapshot. As a rule it does not,
+ * because the receiver may have the only right keys, and a copy could give the wrong ones a
+ * majority.
+ *
+ * <p>But a cluster that commits nothing cannot even disarm the alarm. In that state, a voter gets
+ * the snapshot if it is new and so has no keys to lose, or if the operator has allowed it. The
+ * receiver becomes a suspect too, so that it does not pass the keys on.
+ */
+public final class SuspectSnapshots implements PinnedStates.Guard {
+    /** For how many election timeouts a probe may wait for a quorum. */
+    private static final int PROBE_ELECTIONS = 2;
+
+    private static final long NO_PROBE = -1;
+
+    private final LocalMember member;
+    private final AlarmStore alarms;
+    private final boolean mayOverwrite;
+    private final boolean isKeyspace;
+    private final long probeNanos;
+    private final Clock clock;
+    private final Log log;
+
+    /** The commit index when the last probe was proposed. */
+    private long probedIndex = NO_PROBE;
+
+    private long probedAtNanos;
+    private boolean hasProbeFailed;
+
+    public SuspectSnapshots(
+            LocalMember member, AlarmStore alarms, ServerConfig config, Clock clock, Log log) {
+        this.member = member;
+        this.alarms = alarms;
+        this.mayOverwrite = config.raft().allowsSuspectSnapshots();
+        this.isKeyspace = config.identity().isKeyspace();
+        this.probeNanos =
+                PROBE_ELECTIONS * TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis());
+        this.clock = clock;
+        this.log = log;
+    }
+
+    @Override
+    public void check(long receiverId) throws SuspectKeysException {
+        if (!alarms.suspects(member.memberId())) {
+            return;
+        }
+        ClusterMember receiver =
+                member.members().stream()
+                        .filter(each -> each.id() == receiverId)
+                        .findAny()
+                        .orElse(null);
+        if (receiver == null || receiver.isLearner() || !commitsNothing()) {
+            throw new SuspectKeysException("");
+        }
+        if (!isNew(receiver) && !mayOverwrite) {
+            String name = receiver.name().isEmpty() ? MemberIds.text(receiverId) : receiver.name();
+            throw new SuspectKeysException(
+                    "; the cluster commits nothing without "
+                            + name
+                            + ", which may have the only right keys: bring another voter back, or"
+                            + " copy the data directory of "
+                            + name
+                            + " and restart this member with --allow-suspect-snapshots");
+        }
+        log.warn(
+                "sending keys that may be wrong, because the cluster commits nothing otherwise",
+                "remote-peer-id",
+                MemberIds.text(receiverId));
+        if (!alarms.suspects(receiverId)) {
+            suspect(receiverId);
+        }
+    }
+
+    /**
+     * A member publishes its name before it serves its first client. A keyspace's replica publishes
+     * none, but only gets its vote after it has caught up.
+     */
+    private boolean isNew(ClusterMember voter) {
+        return voter.name().isEmpty() && !isKeyspace;
+    }
+
+    /**
+     * Whether nothing has been committed since a probe. Connections would not tell, since a voter
+     * whose disk hangs still responds. raft repeats a refused snapshot, so a later call sees what
+     * became of the probe.
+     */
+    private synchronized boolean commitsNothing() {
+        long committed = member.committedIndex();
+        long now = clock.monotonicNanos();
+        if (probedIndex == NO_PROBE || now - probedAtNanos >= probeNanos) {
+            hasProbeFailed = committed == probedIndex;
+            probedIndex = committed;
+            probedAtNanos = now;
+            var _ = new OwnProposals(member).probe();
+        }
+        return hasProbeFailed && committed == probedIndex;
+    }
+
+    /** The entry waits in the log, and is committed as soon as the receiver has caught up. */
+    private void suspect(long id) {
+        AlarmRequest alarm =
+                AlarmRequest.newBuilder()
+                        .setAction(AlarmRequest.AlarmAction.ACTIVATE)
+                        .setMemberID(id)
+                        .setAlarm(AlarmType.CORRUPT)
+                        .build();
+        new OwnProposals(member).propose(InternalRaftRequest.ALARM_FIELD_NUMBER, alarm, _ -> {});
+    }
+}
