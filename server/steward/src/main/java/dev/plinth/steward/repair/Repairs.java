@@ -134,7 +134,7 @@ public final class Repairs implements Duty {
     }
 
     private Notice notice(String message) {
-        return new Notice(
+        return Notice.forOperator(
                 message,
                 (text, why) ->
                         log.error(text, "error", String.valueOf(damage.text()), why[0], why[1]));

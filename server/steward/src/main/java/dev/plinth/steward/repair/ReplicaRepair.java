@@ -18,7 +18,7 @@ public final class ReplicaRepair implements Duty {
 
     public ReplicaRepair(FoundDamage damage, Log log) {
         this.damage = damage;
-        this.refusal = new Notice("going on with damaged files", log::error);
+        this.refusal = Notice.forOperator("going on with damaged files", log::error);
     }
 
     @Override

@@ -27,6 +27,10 @@ public record Safety(Survey survey) {
     /** The reason if a linearizable read has failed. */
     public static final String NO_QUORUM = "no quorum confirms a leader";
 
+    /** The reason if all places for learners are taken. */
+    public static final String NO_ROOM =
+            "there is no room for another learner; raise --max-learners on all members";
+
     /** A member that has applied less refuses its own clients' writes. */
     private static final long APPLY_LAG_MAX = 5000;
 
@@ -218,7 +222,7 @@ public record Safety(Survey survey) {
         }
         return count(view.members(), replacedId, ClusterMember::isLearner) < view.learnersMax()
                 ? null
-                : "there is no room for another learner; raise --max-learners on all members";
+                : NO_ROOM;
     }
 
     private @Nullable String againstPromotion(ClusterMember learner) {

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * never responded. One that an operator has promoted is left alone.
  */
 record ReplicaRules(SetState set, Survey survey) {
+    static final String NO_ROOM = "--max-learners must leave room for a new voter";
 
     Step decide() {
         PodNames names = set.names();
@@ -62,6 +63,6 @@ record ReplicaRules(SetState set, Survey survey) {
             }
         }
         long learners = survey.here().members().stream().filter(ClusterMember::isLearner).count();
-        return learners + 1 < learnersMax ? null : "--max-learners must leave room for a new voter";
+        return learners + 1 < learnersMax ? null : NO_ROOM;
     }
 }

@@ -4,6 +4,7 @@ import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.steward.rules.Duty;
 import dev.plinth.steward.rules.Notice;
+import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Situation;
@@ -25,6 +26,7 @@ public final class SetDuty implements Duty {
     private final Pod pod;
     private final Pod.Ends ends;
     private final Notice waiting;
+    private final Notice blocked;
     private final Notice leaderless;
 
     // The requests of prepare() write these, and the steward waits for them.
@@ -37,6 +39,8 @@ public final class SetDuty implements Duty {
         this.pod = pod;
         this.ends = ends;
         this.waiting = new Notice("the members do not match the StatefulSet yet", pod.log::info);
+        this.blocked =
+                Notice.forOperator("the members do not match the StatefulSet yet", pod.log::warn);
         this.leaderless = new Notice("the cluster has no leader", pod.log::warn);
         this.set = new SetState(pod.names, null, null, null);
     }
@@ -48,7 +52,7 @@ public final class SetDuty implements Duty {
         }
         if (!here.own().isLeader()) {
             recordAt = 0;
-            waiting.because("");
+            waits("", now);
         }
         return now >= surveyAt && !pod.hasEnded() && (here.own().isLeader() || !here.hasLeader());
     }
@@ -154,12 +158,15 @@ public final class SetDuty implements Duty {
 
     @Override
     public Stream<Notice> notices() {
-        return Stream.of(waiting, leaderless);
+        return Stream.of(waiting, blocked, leaderless);
     }
 
     @Override
     public void waits(String reason, long now) {
-        waiting.because(reason);
+        boolean lacksRoom =
+                reason.endsWith(Safety.NO_ROOM) || reason.endsWith(ReplicaRules.NO_ROOM);
+        blocked.because(lacksRoom ? reason : "");
+        waiting.because(lacksRoom ? "" : reason);
     }
 
     @Override

@@ -12,6 +12,9 @@ public record AutopilotStatus(@Nullable String pausedSince, List<Member> members
     /** Begins a note about a repair or a change of members that waits. */
     public static final String WAITS = "waits: ";
 
+    /** Follows {@link #WAITS} unless the wait is part of ordinary work and ends by itself. */
+    public static final String NEEDS_OPERATOR = "needs the operator: ";
+
     /** Begins a note about a chore that waits. */
     public static final String HOLDS_BACK = "holds back ";
 

@@ -12,11 +12,13 @@ import org.jspecify.annotations.Nullable;
 final class StewardFindings {
     private static final String TOPIC = "automation";
 
+    private static final String STUCK = AutopilotStatus.WAITS + AutopilotStatus.NEEDS_OPERATOR;
+
     private StewardFindings() {}
 
     /**
-     * The findings about one member. Its chores only get notes, since they also wait for harmless
-     * reasons.
+     * The findings about one member. Only a wait that needs the operator is a warning, because a
+     * warning changes the exit code, and every scale-up or promotion waits for a while.
      *
      * @param status null if the member has no steward
      */
@@ -27,23 +29,24 @@ final class StewardFindings {
         List<Diagnosis> findings = new ArrayList<>();
         for (AutopilotStatus.Member member : status.members()) {
             for (String note : member.id().equals(memberId) ? member.notes() : List.<String>of()) {
-                if (note.startsWith(AutopilotStatus.WAITS)) {
+                if (note.startsWith(STUCK)) {
                     findings.add(
                             Diagnosis.of(
                                     Severity.WARNING,
                                     TOPIC,
-                                    SafeText.of(note.substring(AutopilotStatus.WAITS.length())),
+                                    SafeText.of(note.substring(STUCK.length())),
                                     "Remove that cause. The member then continues by itself."));
+                } else if (note.startsWith(AutopilotStatus.WAITS)) {
+                    findings.add(note(note.substring(AutopilotStatus.WAITS.length())));
                 } else if (note.startsWith(AutopilotStatus.HOLDS_BACK)) {
-                    findings.add(
-                            Diagnosis.of(
-                                    Severity.NOTE,
-                                    TOPIC,
-                                    SafeText.of("the autopilot " + note),
-                                    ""));
+                    findings.add(note("the autopilot " + note));
                 }
             }
         }
         return findings;
+    }
+
+    private static Diagnosis note(String text) {
+        return Diagnosis.of(Severity.NOTE, TOPIC, SafeText.of(text), "");
     }
 }

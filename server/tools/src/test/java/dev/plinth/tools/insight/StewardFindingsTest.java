@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import dev.plinth.server.insight.Diagnosis;
 import dev.plinth.server.insight.Diagnosis.Severity;
+import dev.plinth.steward.rules.Notice;
 import dev.plinth.steward.survey.AutopilotStatus;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -15,24 +16,35 @@ class StewardFindingsTest {
                 id, "m" + id, AutopilotStatus.State.ACTIVE, List.of(notes));
     }
 
+    private static String waits(Notice notice, String reason) {
+        notice.because(reason);
+        return AutopilotStatus.WAITS + notice.text();
+    }
+
     private static AutopilotStatus status(AutopilotStatus.Member... members) {
         return new AutopilotStatus(null, List.of(members));
     }
 
     @Test
-    void repairThatWaitsIsAWarningAndAChoreIsANote() {
+    void onlyAWaitThatNeedsTheOperatorIsAWarning() {
         AutopilotStatus status =
                 status(
                         member(
                                 "1",
-                                AutopilotStatus.WAITS + "damaged files are not repaired yet",
+                                waits(
+                                        Notice.forOperator("not repaired", (_, _) -> {}),
+                                        "m2 is damaged"),
+                                waits(
+                                        new Notice("no voter yet", (_, _) -> {}),
+                                        "m3 is catching up"),
                                 AutopilotStatus.HOLDS_BACK + "defragment: m2 is down",
                                 "last: defragment"));
 
         assertThat(StewardFindings.of(status, "1"))
                 .extracting(Diagnosis::level, Diagnosis::text)
                 .containsExactly(
-                        tuple(Severity.WARNING, "damaged files are not repaired yet"),
+                        tuple(Severity.WARNING, "not repaired: m2 is damaged"),
+                        tuple(Severity.NOTE, "no voter yet: m3 is catching up"),
                         tuple(Severity.NOTE, "the autopilot holds back defragment: m2 is down"));
     }
 
