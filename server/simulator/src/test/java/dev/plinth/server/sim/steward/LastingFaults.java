@@ -94,7 +94,12 @@ final class LastingFaults {
                 world.api.hang(first, ROUND_NANOS);
                 time.after(StepCheck.HUNG_NANOS, () -> provoke(voters.get(1)));
             }
-            case DISK_HANGS_DURING_REMOVAL, HELPER_FAILS_AFTER_REMOVAL -> world.api.damage(first);
+            case DISK_HANGS_DURING_REMOVAL, HELPER_FAILS_AFTER_REMOVAL ->
+                    // A voter counts as injured even if no page that it uses was hit.
+                    voters.stream()
+                            .filter(world::hasIntactMajorityWithout)
+                            .findFirst()
+                            .ifPresent(world.api::damage);
             case WRONG_KEYS, WRONG_KEYS_OF_NOBODY -> {
                 world.wrongKeys.strike(first, chosen == Fault.WRONG_KEYS);
                 SimulatedPod other = voters.get(random.nextInt(4) == 0 ? 0 : 1);

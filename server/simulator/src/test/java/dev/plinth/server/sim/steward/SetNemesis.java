@@ -32,10 +32,14 @@ final class SetNemesis implements Kubernetes.Api {
     /** A page that ends with this many zeros has no content in its last byte. */
     private static final int UNUSED_BYTES = 32;
 
+    /** In one of so many runs, faults may take away the intact majority. */
+    private static final int RECKLESS_ODDS = 5;
+
     private final StewardSimulation world;
     private final Timeline time;
     private final RandomGenerator random;
     private final long pauseNanosMax;
+    private final boolean isReckless;
     private ClusterRecord record = new ClusterRecord("", "");
     private long apiBackAt = Long.MIN_VALUE / 2;
     private boolean isOver;
@@ -47,6 +51,8 @@ final class SetNemesis implements Kubernetes.Api {
         this.time = world.time;
         this.random = SimulationOptions.generator(world.options.seed(), 601);
         this.pauseNanosMax = (2 + random.nextInt(5)) * SimulationOptions.SECOND;
+        this.isReckless =
+                SimulationOptions.generator(world.options.seed(), 603).nextInt(RECKLESS_ODDS) == 0;
         if (world.isStatefulSet) {
             this.voters = random.nextInt(4) == 0 ? anySize() : 3;
             this.replicas = random.nextInt(2);
@@ -127,9 +133,11 @@ final class SetNemesis implements Kubernetes.Api {
 
     /**
      * Mostly the cluster can bear it. Otherwise the stewards must refuse, and the run cannot heal.
+     * A run has dozens of faults, so odds for each fault alone would end half of all runs that way.
      */
     private boolean mayHurt(SimulatedPod victim, int oddsOfTooMuch) {
-        return world.hasIntactMajorityWithout(victim) || random.nextInt(oddsOfTooMuch) == 0;
+        return world.hasIntactMajorityWithout(victim)
+                || (random.nextInt(oddsOfTooMuch) == 0 && isReckless);
     }
 
     /** Lets a pod's disk hang. The member notices that only when it has something to store. */
