@@ -216,7 +216,7 @@ public enum PlantedBug {
             in(
                     "dev.plinth.server.replication.consensus.RaftStatus",
                     "expectsLeader",
-                    readAs("lastLeaderLossNanos", Long.MIN_VALUE))),
+                    readAs("leaderDueNanos", Long.MIN_VALUE / 2))),
 
     /** The apply loop trims the log in memory only when it has nothing else to do. */
     BUSY_APPLY_LOOP_NEVER_TRIMS(
