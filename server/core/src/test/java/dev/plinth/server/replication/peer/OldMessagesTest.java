@@ -30,6 +30,7 @@ import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioDomainSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import java.io.BufferedOutputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
@@ -253,7 +254,10 @@ final class OldMessagesTest {
     }
 
     private static void write(Socket connection, Message message) throws IOException {
-        write(connection.getOutputStream(), message);
+        // In one piece, because the reader may close the connection as soon as it has the message.
+        ByteArrayOutputStream chunk = new ByteArrayOutputStream();
+        write(chunk, message);
+        chunk.writeTo(connection.getOutputStream());
     }
 
     private static void write(OutputStream out, Message message) throws IOException {
