@@ -18,10 +18,11 @@ public final class TwinSimulation {
     private static final int SLACK_HEARTBEATS = 5;
 
     /**
-     * Whether a call gets through just before a fault is a matter of chance. So a call is compared
-     * with the slowest of its kind within this many heartbeat intervals.
+     * Whether a call gets through just before a fault is a matter of chance, and so is whether a
+     * read must see a burst that has just begun. So a call is compared with the slowest of its kind
+     * within this many heartbeat intervals. They cover the longest delay and the gap between calls.
      */
-    private static final int NEIGHBOUR_HEARTBEATS = 3;
+    private static final int NEIGHBOUR_HEARTBEATS = 5;
 
     private TwinSimulation() {}
 
@@ -72,7 +73,9 @@ public final class TwinSimulation {
             }
             long allowed = usual + usual / 4 + SLACK_HEARTBEATS * heartbeat;
             long end = call.at() + allowed;
-            if (end > schedule.nanos() || schedule.silences(call.member(), call.at(), end)) {
+            // A member that has just returned may have given up its leader in only one of the runs.
+            long from = call.at() - NEIGHBOUR_HEARTBEATS * heartbeat;
+            if (end > schedule.nanos() || schedule.silences(call.member(), from, end)) {
                 continue;
             }
             compared++;
