@@ -104,11 +104,16 @@ final class MemberControls implements Controls {
         if (config.steward().isReplica()) {
             flags.add(Report.Flag.REPLICA);
         }
+        // In this order, so that the alarms are at least as new as the index.
+        long committed = member.committedIndex();
+        if (member.appliedIndex() >= committed && !opened.alarms().isActive(AlarmType.CORRUPT)) {
+            flags.add(Report.Flag.SUSPECTS_NOBODY);
+        }
         return new Report.Running(
                 member.clusterId(),
                 member.memberId(),
                 member.leaderId(),
-                member.committedIndex(),
+                committed,
                 member.members(),
                 host.transport().removedIds(),
                 config.cluster().learnersMax(),

@@ -83,7 +83,15 @@ public record Safety(Survey survey) {
     }
 
     private boolean isSuspect(long id) {
-        return here().suspects(id);
+        return here().suspects(id) && !isDisarmedSince();
+    }
+
+    /** A member that a damaged page has stalled never applies the entry that ends an alarm. */
+    private boolean isDisarmedSince() {
+        return survey.others()
+                .anyMatch(other ->
+                        other.is(Report.Flag.SUSPECTS_NOBODY)
+                                && other.index() > here().appliedIndex());
     }
 
     private String suspicion(long id) {

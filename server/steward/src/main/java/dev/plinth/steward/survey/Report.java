@@ -148,7 +148,9 @@ public sealed interface Report {
         /** Its steward takes a step, or is about to. */
         BUSY,
         /** That step changes the members or the leader. */
-        CHANGING
+        CHANGING,
+        /** It has applied the log up to its commit index, and has no CORRUPT alarm. */
+        SUSPECTS_NOBODY
     }
 
     /**

@@ -91,6 +91,7 @@ public final class ReportJson {
             case WANTS_VOTE -> "wantsVote";
             case BUSY -> "busy";
             case CHANGING -> "isChanging";
+            case SUSPECTS_NOBODY -> "suspectsNobody";
         };
     }
 

@@ -232,6 +232,20 @@ class SafetyTest {
     }
 
     @Test
+    void stalledMemberLearnsFromALaterReportThatTheAlarmIsDisarmed() {
+        Survey stalled = atFollower("XUU", Map.of(2L, 11L, 3L, 11L), 3).survey();
+        for (long index : List.of(10L, 11L)) {
+            Map<String, Report> reports = new TreeMap<>(stalled.reports().byUrl());
+            List<ClusterMember> members = stalled.here().members();
+            Set<Report.Flag> flags = Set.of(Report.Flag.SUSPECTS_NOBODY);
+            reports.put(
+                    "url2", new Report.Running(7, 3, 2, index, members, Set.of(), 1, flags, null));
+            Safety safety = new Safety(new Survey(stalled.here(), true, 10, new Reports(reports)));
+            assertThat(safety.allows(new Step.Restart())).isEqualTo(index == 11);
+        }
+    }
+
+    @Test
     void nothingChangesWithoutAConfirmedQuorum() {
         Survey survey = safety("UUU").survey();
         Safety unconfirmed = new Safety(new Survey(survey.here(), false, 0, survey.reports()));

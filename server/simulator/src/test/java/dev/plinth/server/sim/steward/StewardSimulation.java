@@ -258,13 +258,16 @@ public final class StewardSimulation {
                                         .orElse(0));
         for (int size : List.of(api.voters, wanted)) {
             api.voters = size;
-            long[] settledAt = {time.now()};
+            long began = time.now();
+            long[] settledAt = {began};
             await(
                     "the set heals",
                     () -> {
                         settledAt[0] = isSettled() ? settledAt[0] : time.now();
                         return time.now() - settledAt[0] > SCRUB_NANOS
-                                || !hasIntactMajorityWithout(null);
+                                || !hasIntactMajorityWithout(null)
+                                || (time.now() - began > HEAL_NANOS / 4
+                                        && wrongKeys.needsOperator());
                     });
             if (!isSettled() || !hasIntactMajorityWithout(null)) {
                 // The stewards must do no harm in this state either.

@@ -48,6 +48,18 @@ final class WrongKeys {
         return world.pods.stream().anyMatch(WrongKeys::knowsOfAlarm);
     }
 
+    /**
+     * Whether the alarm still stands at the member with the wrong keys, and the others are no
+     * majority. That member may then lead, and nobody can disarm the alarm without its snapshot.
+     */
+    boolean needsOperator() {
+        return world.pods.stream()
+                .anyMatch(pod ->
+                        pod.volumeId == wrongId
+                                && knowsOfAlarm(pod)
+                                && !world.hasIntactMajorityWithout(pod));
+    }
+
     private static boolean knowsOfAlarm(SimulatedPod pod) {
         return pod.slot.isUp() && pod.slot.opened().alarms().isActive(AlarmType.CORRUPT);
     }
@@ -57,6 +69,20 @@ final class WrongKeys {
         if (id != wrongId || !by.slot.isUp()) {
             return false;
         }
+        return hasApplied(by, id) && !isDisarmedAfter(by);
+    }
+
+    /** A pod that a damaged page has stalled keeps an alarm that has ended for the others. */
+    private boolean isDisarmedAfter(SimulatedPod stalled) {
+        long applied = stalled.slot.member().appliedIndex();
+        return world.pods.stream()
+                .anyMatch(pod ->
+                        pod.slot.isUp()
+                                && pod.slot.member().appliedIndex() > applied
+                                && !knowsOfAlarm(pod));
+    }
+
+    private static boolean hasApplied(SimulatedPod by, long id) {
         AlarmStore alarms = by.slot.opened().alarms();
         return alarms.isActive(AlarmType.CORRUPT, id) || alarms.isActive(AlarmType.CORRUPT, 0);
     }
@@ -71,7 +97,10 @@ final class WrongKeys {
                             boolean wasRaised = member.alarms().isActive(AlarmType.CORRUPT);
                             applier.apply(data, offset, length, isNewer);
                             boolean isRaised = member.alarms().isActive(AlarmType.CORRUPT);
-                            if (isRaised && !wasRaised && isKnownWrong(pod, pod.slot.memberId())) {
+                            if (isRaised
+                                    && !wasRaised
+                                    && pod.slot.memberId() == wrongId
+                                    && hasApplied(pod, wrongId)) {
                                 member.backend()
                                         .get()
                                         .put(
