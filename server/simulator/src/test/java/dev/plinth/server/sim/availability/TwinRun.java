@@ -29,7 +29,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class TwinRun {
     private static final long STEP_NANOS = 20 * SimulationOptions.MILLI;
-    private static final long FOR_EVER_NANOS = 3_600 * SimulationOptions.SECOND;
     private static final long START_NANOS_MAX = 120 * SimulationOptions.SECOND;
     private static final long TTL_SECONDS = 3_600;
     private static final long UNKNOWN_LEASE = 7;
@@ -175,7 +174,7 @@ final class TwinRun {
         switch (step.fault()) {
             case DOWN -> follower.end(End.KILL);
             case CUT_OFF -> setCut(follower, 0, true);
-            case PAUSED -> follower.pause(FOR_EVER_NANOS);
+            case PAUSED -> follower.pause(schedule.nanos() - step.at());
             case CUT_FROM_FOLLOWERS -> setCut(follower, 1, true);
             case HUNG_DISK -> follower.setDiskHung(true);
             case DELAYED, LAGGING, BURST -> network.slowDownTowards(follower.index(), step.link());
