@@ -33,6 +33,7 @@ import dev.plinth.server.replication.reconfiguration.LeadershipOnStop;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.OwnThreads;
 import dev.plinth.server.shared.agent.Timers;
+import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.RunningParts;
@@ -80,6 +81,7 @@ final class Assembly {
     private final Lifecycle lifecycle;
     private final RunningParts parts;
     private final SocketLoops sockets;
+    private final BoundPorts ports;
     private final PeerPort peerPort;
     private final Extensions extensions;
     private final SecureRandom random = new SecureRandom();
@@ -89,6 +91,7 @@ final class Assembly {
             Lifecycle lifecycle,
             RunningParts parts,
             SocketLoops sockets,
+            BoundPorts ports,
             PeerPort peerPort,
             Extensions extensions) {
         this.config = around.config();
@@ -100,6 +103,7 @@ final class Assembly {
         this.parts = parts;
         this.around = around;
         this.sockets = sockets;
+        this.ports = ports;
         this.peerPort = peerPort;
         this.extensions = extensions;
     }
@@ -131,6 +135,9 @@ final class Assembly {
                         threads.transfers());
         FixedMetrics.register(metrics, config);
         ProcessMetrics.register(metrics);
+        if (config.gates().isOn(Gate.INITIAL_CORRUPT_CHECK)) {
+            peerPort.turnAway();
+        }
         ConnectedMember member =
                 wired.connect(
                         new ConnectedMember.Peers(
@@ -142,6 +149,7 @@ final class Assembly {
                 ClientPort.open(
                         config,
                         sockets,
+                        ports,
                         () -> Instant.ofEpochMilli(clock.wallMillis()),
                         random,
                         log);

@@ -39,7 +39,6 @@ import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.LinuxDisk;
 import java.security.SecureRandom;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -78,7 +77,6 @@ public final class Bootstrap {
     RunningParts start() throws StartException {
         DataDir dir =
                 new DataDir(disk, config.identity().dataDir(), config.identity().walDir(), log);
-        new StorageCheck(new LinuxSystemView(disk), metrics, log).run(config);
         boolean isUsed = dir.isUsed();
         log.info(
                 isUsed ? "server has already been initialized" : "Initialize and start etcd server",
@@ -86,15 +84,7 @@ public final class Bootstrap {
                 dir.root().toString(),
                 "dir-type",
                 isUsed ? "member" : "empty");
-        LifeLog life = new LifeLog(config, log);
-        life.listeners();
-        ServerConfig.Listeners listeners = config.listeners();
-        List<ListenUrl> urls = new ArrayList<>(listeners.peer());
-        urls.addAll(listeners.client());
-        urls.addAll(listeners.clientHttp());
-        urls.addAll(listeners.metrics());
-        PortCheck.check(urls, listeners.reusePort());
-        life.settings(dir.hasWal());
+        new LifeLog(config, log).listeners();
         try {
             return start(dir, null);
         } catch (StartException | RuntimeException e) {
@@ -127,7 +117,16 @@ public final class Bootstrap {
                             config.listeners().reusePort(),
                             Scheduling::urgently);
             parts.onClose("sockets", sockets);
-            PeerPort peerPort = peerPort(sockets, parts);
+            BoundPorts ports = new BoundPorts(config.listeners(), sockets, log);
+            parts.onClose("ports", ports);
+            ports.bind(dir.root());
+            // As in etcd, the ports for metrics open when the files are open.
+            PortCheck.check(config.listeners().metrics(), config.listeners().reusePort());
+            if (damage == null) {
+                new StorageCheck(new LinuxSystemView(disk), metrics, log).run(config);
+                life.settings(dir.hasWal());
+            }
+            PeerPort peerPort = peerPort(sockets, ports, parts);
             StartPlan plan = extensions.plan(new Starting(disk, dir, damage, peerPort));
             ClusterPlan cluster =
                     plan.cluster() != null || dir.hasWal() ? plan.cluster() : plan(peerPort);
@@ -140,7 +139,7 @@ public final class Bootstrap {
                             clock,
                             metrics,
                             log);
-            open(around, cluster, sockets, peerPort, parts);
+            open(around, cluster, sockets, ports, peerPort, parts);
             parts.onClose("first line", life::closing);
             return parts;
         } catch (StartException | RuntimeException | Error e) {
@@ -157,7 +156,8 @@ public final class Bootstrap {
         return isAlone ? flags.withForcedCluster() : flags;
     }
 
-    private PeerPort peerPort(SocketLoops sockets, RunningParts parts) throws StartException {
+    private PeerPort peerPort(SocketLoops sockets, BoundPorts ports, RunningParts parts)
+            throws StartException {
         ExecutorService lookups = Executors.newVirtualThreadPerTaskExecutor();
         parts.onClose("lookups of peers", lookups::shutdownNow);
         PeerSecurity security =
@@ -167,10 +167,11 @@ public final class Bootstrap {
                         new SecureRandom(),
                         lookups,
                         log);
-        return new PeerPort(config, sockets, security, metrics, clock, log);
+        return new PeerPort(config, sockets, ports.peer(), security, metrics, clock, log);
     }
 
     private ClusterPlan plan(PeerPort peerPort) throws StartException {
+        peerPort.turnAway();
         RemoteCluster remote = new RemoteCluster(new PeerHttp(peerPort.dialer()));
         ServerConfig found =
                 new Founders(config, DnsNameService.ofSystem(), Routes.of(System.getenv()), log)
@@ -184,6 +185,7 @@ public final class Bootstrap {
             Surroundings around,
             @Nullable ClusterPlan plan,
             SocketLoops sockets,
+            BoundPorts ports,
             PeerPort peerPort,
             RunningParts parts)
             throws StartException {
@@ -200,7 +202,7 @@ public final class Bootstrap {
         // To open the store, all keys were sorted. That has left garbage in the old generation,
         // which otherwise would not be collected for a long time.
         System.gc();
-        new Assembly(around, lifecycle, parts, sockets, peerPort, extensions).start(engine);
+        new Assembly(around, lifecycle, parts, sockets, ports, peerPort, extensions).start(engine);
     }
 
     private record Starting(Disk disk, DataDir dir, @Nullable String damage, PeerPort port)

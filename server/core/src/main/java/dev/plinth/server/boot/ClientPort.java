@@ -25,6 +25,7 @@ import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.ProcessMetrics;
+import dev.plinth.server.shared.sockets.ListeningSocket;
 import dev.plinth.server.shared.tls.ListenerSecurity;
 import io.grpc.MethodDescriptor;
 import io.netty.channel.Channel;
@@ -35,6 +36,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.UnaryOperator;
@@ -43,8 +46,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The listeners for clients. Those for metrics and health start immediately, the others once the
- * member is ready. With {@code --listen-client-http-urls}, gRPC and HTTP have separate ports.
+ * The listeners for clients. Those for metrics and health start immediately. The others are bound
+ * already, and accept connections once the member is ready. With {@code --listen-client-http-urls},
+ * gRPC and HTTP have separate ports.
  */
 final class ClientPort implements ClientPorts, AutoCloseable {
 
@@ -57,6 +61,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private final ServerConfig config;
     private final Log log;
     private final SocketLoops transport;
+    private final BoundPorts ports;
     private final ListenerSecurity security;
     private final ExecutorService lookups;
     private final @Nullable ConnectionLimit connections;
@@ -66,12 +71,12 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private final MemberRouter router = new MemberRouter();
     private final SharedServices shared;
 
-    private volatile @Nullable StoreServices main;
+    private final CompletableFuture<StoreServices> main = new CompletableFuture<>();
     private volatile MetricsHttp.Screen screen = MetricsHttp.Screen.NONE;
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
             insightCalls = new LinkedHashMap<>();
 
-    // How many of the configured URLs are open.
+    // How many of the configured URLs accept connections.
     private int ownListeners;
     private int ownHttpListeners;
 
@@ -80,12 +85,14 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private ClientPort(
             ServerConfig config,
             SocketLoops transport,
+            BoundPorts ports,
             ListenerSecurity security,
             ExecutorService lookups,
             @Nullable ConnectionLimit connections,
             Log log) {
         this.config = config;
         this.transport = transport;
+        this.ports = ports;
         this.security = security;
         this.lookups = lookups;
         this.connections = connections;
@@ -98,7 +105,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     }
 
     /**
-     * Reads certificates and keys, without listening yet.
+     * Reads certificates and keys, without accepting yet.
      *
      * @param clock for the validity periods of certificates
      * @throws StartException if they are not usable
@@ -106,6 +113,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     static ClientPort open(
             ServerConfig config,
             SocketLoops transport,
+            BoundPorts ports,
             InstantSource clock,
             RandomGenerator random,
             Log log)
@@ -115,6 +123,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         return new ClientPort(
                 config,
                 transport,
+                ports,
                 ListenerSecurity.open(config, clock, random, lookups, log),
                 lookups,
                 connections,
@@ -166,7 +175,19 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                                 endpoints,
                                 (request, uri, response, identity) ->
                                         screen.handle(request, uri, response, identity));
-                addHttp(url, security.ofMetrics(url), Router.to(new Destination(null, http)), null);
+                ListeningSocket socket;
+                try {
+                    socket = transport.bind(PortCheck.address(url, transport));
+                } catch (IOException e) {
+                    throw new StartException(PortCheck.failure(url, e), e);
+                }
+                httpListeners.add(
+                        HttpListener.routed(
+                                socket,
+                                security.ofMetrics(url),
+                                Router.to(new Destination(null, http)),
+                                null));
+                httpListeners.add(() -> PortCheck.removeSocket(url, log));
                 log.info("serving metrics", "address", url.text());
             }
         }
@@ -175,7 +196,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     /**
      * Starts the listeners for clients.
      *
-     * @param beforeListening runs when only the ports are left to open, and may wait for a moment
+     * @param beforeListening runs when only the connections are left to accept, and may wait for a
+     *     moment
      */
     synchronized void serve(ServiceContext context, DiskWatchdog watchdog, Runnable beforeListening)
             throws StartException {
@@ -188,7 +210,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                                 context, watchdog, insightCalls, UnaryOperator.identity()));
         var _ = store.startTimers();
         router.leadTo(store.destination());
-        main = store;
+        main.complete(store);
         beforeListening.run();
         listenOnOwnPorts(context.memory());
         boolean isSplit = !config.listeners().clientHttp().isEmpty();
@@ -201,21 +223,24 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         }
     }
 
-    /** Skips those that are open. */
+    /** Skips those that accept already. */
     private void listenOnOwnPorts(MemoryBudget memory) throws StartException {
-        List<ListenUrl> urls = config.listeners().client();
-        List<ListenUrl> httpUrls = config.listeners().clientHttp();
-        for (; ownListeners < urls.size(); ownListeners++) {
-            ListenUrl url = urls.get(ownListeners);
-            try {
-                listeners.add(start(url, router, memory, httpUrls.isEmpty()));
-            } catch (IOException e) {
-                throw new StartException(PortCheck.failure(url, e), e);
-            }
+        boolean servesHttp = ports.clientHttp().isEmpty();
+        for (; ownListeners < ports.client().size(); ownListeners++) {
+            BoundPorts.Port port = ports.client().get(ownListeners);
+            listeners.add(
+                    ClientListener.start(
+                            port.socket(),
+                            options(memory),
+                            router,
+                            security.of(port.url()),
+                            servesHttp));
         }
-        for (; ownHttpListeners < httpUrls.size(); ownHttpListeners++) {
-            ListenUrl url = httpUrls.get(ownHttpListeners);
-            addHttp(url, security.of(url), router, connections);
+        for (; ownHttpListeners < ports.clientHttp().size(); ownHttpListeners++) {
+            BoundPorts.Port port = ports.clientHttp().get(ownHttpListeners);
+            httpListeners.add(
+                    HttpListener.routed(
+                            port.socket(), security.of(port.url()), router, connections));
         }
     }
 
@@ -231,20 +256,13 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         }
     }
 
-    private ClientListener start(
-            ListenUrl url, Router chooser, MemoryBudget memory, boolean servesHttp)
-            throws IOException {
-        return ClientListener.start(
-                PortCheck.address(url, transport),
-                transport,
-                options(memory),
-                chooser,
-                security.of(url),
-                servesHttp);
+    @Override
+    public @Nullable StoreServices main() {
+        return main.getNow(null);
     }
 
     @Override
-    public @Nullable StoreServices main() {
+    public CompletionStage<?> mainServed() {
         return main;
     }
 
@@ -277,7 +295,13 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         }
         ClientListener listener;
         try {
-            listener = start(url, chooser, memory, /* servesHttp= */ true);
+            listener =
+                    ClientListener.start(
+                            transport.bind(PortCheck.address(url, transport)),
+                            options(memory),
+                            chooser,
+                            security.of(url),
+                            /* servesHttp= */ true);
         } catch (IOException e) {
             throw new IOException(PortCheck.failure(url, e), e);
         }
@@ -290,7 +314,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         };
     }
 
-    /** Binding would not always tell: ports may be shared, and the member's own open later. */
+    /** Binding would not always tell: ports may be shared, and those for metrics open later. */
     @Override
     public @Nullable String portObstacle(int port) {
         ServerConfig.Listeners own = config.listeners();
@@ -337,21 +361,6 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         }
     }
 
-    private void addHttp(
-            ListenUrl url,
-            dev.plinth.server.shared.tls.@Nullable ServerTls tls,
-            Router chooser,
-            @Nullable ConnectionLimit counted)
-            throws StartException {
-        try {
-            httpListeners.add(
-                    HttpListener.routed(
-                            PortCheck.address(url, transport), transport, tls, chooser, counted));
-        } catch (IOException e) {
-            throw new StartException(PortCheck.failure(url, e), e);
-        }
-    }
-
     /** Like in etcd, 0 means no limit. */
     private int streamsMax() {
         long most = config.requests().concurrentStreamsMax();
@@ -388,6 +397,9 @@ final class ClientPort implements ClientPorts, AutoCloseable {
             }
         }
         open.forEach(ClientListener::acceptNoMore);
+        // A member that was never ready has clients that still wait.
+        ports.client().forEach(BoundPorts.Port::close);
+        ports.clientHttp().forEach(BoundPorts.Port::close);
         long end = System.nanoTime() + GRACE_NANOS;
         for (ClientListener listener : open) {
             try {
@@ -399,19 +411,6 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         }
 
         shared.close();
-        removeSockets();
         lookups.shutdownNow();
-    }
-
-    private void removeSockets() {
-        for (List<ListenUrl> urls :
-                List.of(
-                        config.listeners().client(),
-                        config.listeners().clientHttp(),
-                        config.listeners().metrics())) {
-            for (ListenUrl url : urls) {
-                PortCheck.removeSocket(url, log);
-            }
-        }
     }
 }

@@ -36,6 +36,7 @@ import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.shared.sockets.ListeningSocket;
 import dev.plinth.server.shared.tls.PeerSecurity;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
@@ -64,6 +65,7 @@ import org.jspecify.annotations.Nullable;
 final class PeerPort {
     private final ServerConfig config;
     private final SocketLoops sockets;
+    private final List<BoundPorts.Port> ports;
     private final PeerSecurity security;
     private final NetworkMetrics metrics;
     private final Clock clock;
@@ -82,12 +84,14 @@ final class PeerPort {
     PeerPort(
             ServerConfig config,
             SocketLoops sockets,
+            List<BoundPorts.Port> ports,
             PeerSecurity security,
             Metrics metrics,
             Clock clock,
             Log log) {
         this.config = config;
         this.sockets = sockets;
+        this.ports = ports;
         this.security = security;
         this.metrics = new NetworkMetrics(metrics);
         this.clock = clock;
@@ -212,7 +216,15 @@ final class PeerPort {
     }
 
     /**
-     * Starts listening for other members.
+     * Closes the connections of other members at once, until {@link #serve}. Call this before the
+     * start waits for their responses: members that start together would wait for each other.
+     */
+    void turnAway() {
+        ports.forEach(BoundPorts.Port::turnAway);
+    }
+
+    /**
+     * Starts accepting other members.
      *
      * @param parts closes the listeners when this member stops
      */
@@ -234,34 +246,39 @@ final class PeerPort {
                         promotions,
                         hashes);
         added.forEach(router::add);
-        for (ListenUrl url : config.listeners().peer()) {
-            try {
-                PeerListener listener = listen(url, router);
-                parts.onClose(
-                        "peer listener",
-                        () -> {
-                            log.info("stopping serving peer traffic", "address", url.address());
-                            listener.close();
-                            PortCheck.removeSocket(url, log);
-                            log.info("stopped serving peer traffic", "address", url.address());
-                        });
-                log.info("serving peer traffic", "address", url.address());
-            } catch (IOException e) {
-                throw new StartException(PortCheck.failure(url, e), e);
-            }
+        for (BoundPorts.Port port : ports) {
+            String address = port.url().address();
+            PeerListener listener = accept(port.url(), port.socket(), router);
+            parts.onClose(
+                    "peer listener",
+                    () -> {
+                        log.info("stopping serving peer traffic", "address", address);
+                        listener.close();
+                        log.info("stopped serving peer traffic", "address", address);
+                    });
+            log.info("serving peer traffic", "address", address);
         }
     }
 
-    private PeerListener listen(ListenUrl url, PeerRequests requests) throws IOException {
-        SocketAddress address = PortCheck.address(url, sockets);
+    private PeerListener accept(ListenUrl url, ListeningSocket socket, PeerRequests requests) {
         return PeerListener.start(
-                address,
-                sockets.peerLoop(),
-                sockets.serverChannel(address),
-                sockets.listeningOptions(address),
+                socket,
                 timeouts.readNanos(),
                 url.isSecure() ? security.listening() : null,
                 requests);
+    }
+
+    private ListeningSocket bind(ListenUrl url) throws StartException {
+        try {
+            SocketAddress address = PortCheck.address(url, sockets);
+            return PeerListener.bind(
+                    address,
+                    sockets.peerLoop(),
+                    sockets.serverChannel(address),
+                    sockets.listeningOptions(address));
+        } catch (IOException e) {
+            throw new StartException(PortCheck.failure(url, e), e);
+        }
     }
 
     /** Serves these URLs while there is no member yet, until the result is closed. */
@@ -279,15 +296,22 @@ final class PeerPort {
                         return log;
                     }
                 };
-        List<PeerListener> listeners = new ArrayList<>();
-        StartingMember.Listening all = () -> listeners.forEach(PeerListener::closeWithConnections);
-        for (ListenUrl url : urls) {
-            try {
-                listeners.add(listen(url, requests));
-            } catch (IOException e) {
-                all.close();
-                throw new StartException(PortCheck.failure(url, e), e);
+        List<Runnable> endings = new ArrayList<>();
+        StartingMember.Listening all = () -> endings.forEach(Runnable::run);
+        try {
+            for (ListenUrl url : urls) {
+                BoundPorts.Port own =
+                        ports.stream()
+                                .filter(port -> port.url().equals(url))
+                                .findFirst()
+                                .orElse(null);
+                PeerListener listener =
+                        accept(url, own == null ? bind(url) : own.socket(), requests);
+                endings.add(own == null ? listener::closeWithConnections : listener::giveWay);
             }
+        } catch (StartException e) {
+            all.close();
+            throw e;
         }
         return all;
     }

@@ -1,5 +1,6 @@
 package dev.plinth.server.boot;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -69,6 +70,32 @@ class EmbeddedMemberTest {
                             HttpResponse.BodyHandlers.ofString())
                     .body();
         }
+    }
+
+    @Test
+    void clientThatConnectsBeforeTheFirstQuorumWaitsAndIsServed() throws Exception {
+        int port = LoopbackPorts.free();
+        try (EmbeddedMember _ = start("a", firstPeer, port, new CompletableFuture<>());
+                Socket early = new Socket(InetAddress.getLoopbackAddress(), port)) {
+            early.getOutputStream().write("GET /livez HTTP/1.0\r\n\r\n".getBytes(US_ASCII));
+
+            try (EmbeddedMember _ =
+                    start("b", secondPeer, LoopbackPorts.free(), new CompletableFuture<>())) {
+                early.setSoTimeout((int) LIMIT.toMillis());
+                assertThat(new String(early.getInputStream().readAllBytes(), US_ASCII))
+                        .contains(" 200 OK");
+            }
+        }
+    }
+
+    @Test
+    void memberThatNeverHadAQuorumGivesItsPortBack() throws Exception {
+        int port = LoopbackPorts.free();
+
+        start("a", firstPeer, port, new CompletableFuture<>()).close();
+
+        assertThatThrownBy(() -> new Socket(InetAddress.getLoopbackAddress(), port).close())
+                .isInstanceOf(ConnectException.class);
     }
 
     @Test

@@ -17,8 +17,10 @@ import io.netty.channel.Channel;
 import io.netty.util.AttributeKey;
 import java.net.InetSocketAddress;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
@@ -46,6 +48,7 @@ final class Doorway {
     private final LineAllowance warnings;
     private final Log log;
     private final Map<Long, TenantServices> services = new ConcurrentHashMap<>();
+    private final Set<Connection> awaitingMain = ConcurrentHashMap.newKeySet();
     private final ConnectionMemory memory;
 
     /**
@@ -67,6 +70,15 @@ final class Doorway {
         this.warnings = new LineAllowance(clock);
         this.log = log;
         this.memory = new ConnectionMemory(heldBytesMax, this::warnOfCut);
+        var _ = ports.mainServed().thenRun(this::serveAwaitingMain);
+    }
+
+    private void serveAwaitingMain() {
+        for (Connection connection : List.copyOf(awaitingMain)) {
+            if (awaitingMain.remove(connection)) {
+                connection.serveMain();
+            }
+        }
     }
 
     /**
@@ -182,8 +194,12 @@ final class Doorway {
         public void serveMain() {
             StoreServices main = main();
             if (main == null) {
-                // The port is open for the keyspaces. This client should try another member.
-                cut();
+                // The port accepts for the keyspaces. Without them, this client would wait, too.
+                awaitingMain.add(this);
+                var _ = channel.closeFuture().addListener(_ -> awaitingMain.remove(this));
+                if (ports.main() != null) {
+                    serveAwaitingMain();
+                }
             } else {
                 memory.exempt(channel);
                 leadTo(main.destination());

@@ -4,19 +4,17 @@ import static dev.plinth.keyspaces.catalog.Keyspace.State.ACTIVE;
 import static dev.plinth.keyspaces.entrance.FakeKeyspaces.address;
 import static dev.plinth.keyspaces.entrance.FakeKeyspaces.keyspace;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.testing.TestAuthority;
-import java.io.IOException;
 import java.io.OutputStream;
-import java.net.ConnectException;
 import java.nio.file.Path;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The main store has no quorum, because the second of its two members never starts. */
+/** The main store has no quorum, because the second of its two members starts last. */
 @Timeout(120)
 class EarlyPortsIT {
     @TempDir Path dir;
@@ -48,13 +46,25 @@ class EarlyPortsIT {
                 WayIn stranger = new WayIn(port, "typo.db.test", authority, client);
                 WayIn main = new WayIn(port, "", authority, client)) {
             entrance.settled().toCompletableFuture().join();
-            assertThatThrownBy(() -> shop.get("/version")).isInstanceOf(ConnectException.class);
+            FutureTask<WayIn.Page> early = new FutureTask<>(() -> main.get("/version"));
+            Thread.startVirtualThread(early);
 
             keyspaces.running.put(1L, FakeKeyspaces.replica(1, member.running()));
             entrance.settled().toCompletableFuture().join();
             assertThat(shop.get("/version").status()).isEqualTo(200);
             assertThat(stranger.get("/version").status()).isEqualTo(403);
-            assertThatThrownBy(() -> main.get("/version")).isInstanceOf(IOException.class);
+            assertThat(early.isDone()).isFalse();
+
+            try (CapturedMember _ =
+                    CapturedMember.start(
+                            dir.resolve("absent"),
+                            OutputStream.nullOutputStream(),
+                            "--name=absent",
+                            "--listen-peer-urls=" + absent,
+                            "--initial-advertise-peer-urls=" + absent,
+                            "--initial-cluster=default=" + peer + ",absent=" + absent)) {
+                assertThat(early.get().status()).isEqualTo(200);
+            }
         }
     }
 }

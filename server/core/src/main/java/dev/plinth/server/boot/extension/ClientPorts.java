@@ -9,12 +9,16 @@ import dev.plinth.server.shared.lifecycle.StartException;
 import io.netty.channel.Channel;
 import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /** A member's listeners for clients, for an extension that serves further stores. Any thread. */
 public interface ClientPorts {
     /** The member's own store; null until shortly before its ports accept connections. */
     @Nullable StoreServices main();
+
+    /** Completes when {@link #main} is no longer null, which may never happen. */
+    CompletionStage<?> mainServed();
 
     /** Builds the services of another store, without the paths that concern the process. */
     StoreServices servicesOf(StoreServices.Store store) throws StartException;
@@ -30,8 +34,8 @@ public interface ClientPorts {
     List<Channel> routeWith(Router router);
 
     /**
-     * Opens the member's client ports before its own store is served. Call {@link #routeWith}
-     * first, with a router that expects {@link #main} to be null. This blocks briefly.
+     * Accepts connections on the member's client ports before its own store is served. Call {@link
+     * #routeWith} first, with a router that expects {@link #main} to be null. This blocks briefly.
      */
     void listenEarly(MemoryBudget memory);
 

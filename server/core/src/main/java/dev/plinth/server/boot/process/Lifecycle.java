@@ -84,7 +84,7 @@ public final class Lifecycle {
         return serving;
     }
 
-    /** Call this when the member could serve clients, before it opens their ports. */
+    /** Call this when the member could serve clients, before it accepts their connections. */
     public void beforeServing() {
         beforeServing.run();
     }

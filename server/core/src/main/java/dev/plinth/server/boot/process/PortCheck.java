@@ -8,24 +8,23 @@ import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.SocketAddress;
 import java.net.StandardSocketOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 
-/**
- * Checks that the ports are available before touching any file. The listeners only bind them once
- * the member can respond. If another process takes a port in the meantime, the start fails too.
- */
+/** Turns listen URLs into addresses, and checks those that a member binds late in its start. */
 public final class PortCheck {
     private PortCheck() {}
 
     /**
-     * Binds each address and releases it again. No two of the URLs may have the same address.
+     * Binds each address and releases it again, without listening. No two of the URLs may have the
+     * same address.
      *
      * @param sharesPorts whether other processes may listen on the same ports
      * @throws StartException naming the first address that cannot be bound
@@ -36,7 +35,7 @@ public final class PortCheck {
             if (url.isUnix()) {
                 continue;
             }
-            try (ServerSocket socket = new ServerSocket()) {
+            try (Socket socket = new Socket()) {
                 socket.setReuseAddress(true);
                 if (sharesPorts) {
                     socket.setOption(StandardSocketOptions.SO_REUSEPORT, true);
@@ -86,10 +85,13 @@ public final class PortCheck {
 
     /** Go's error message for an address that cannot be bound. */
     public static String failure(ListenUrl url, IOException cause) {
-        String reason = String.valueOf(cause.getMessage());
-        if (reason.toLowerCase(java.util.Locale.ROOT).contains("address already in use")) {
-            reason = "address already in use";
-        }
-        return "listen tcp " + url.address() + ": bind: " + reason;
+        // Netty puts the name of the system call before the system's text.
+        String message = String.valueOf(cause.getMessage());
+        String reason = message.substring(message.lastIndexOf(':') + 1).strip();
+        return "listen %s %s: bind: %s"
+                .formatted(
+                        url.isUnix() ? "unix" : "tcp",
+                        url.address(),
+                        reason.toLowerCase(Locale.ROOT));
     }
 }

@@ -6,10 +6,9 @@ import dev.plinth.server.clients.listener.PlainHttp;
 import dev.plinth.server.clients.listener.Router;
 import dev.plinth.server.clients.listener.Routing;
 import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.shared.sockets.ListeningSocket;
 import dev.plinth.server.shared.tls.ServerTls;
-import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelPipeline;
 import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.SslHandler;
@@ -53,36 +52,26 @@ public final class HttpListener implements AutoCloseable {
             PlainHttp http,
             @Nullable ConnectionLimit connections)
             throws IOException {
-        return routed(address, transport, tls, Router.to(new Destination(null, http)), connections);
+        return routed(
+                transport.bind(address), tls, Router.to(new Destination(null, http)), connections);
     }
 
-    /** The same for connections with different destinations. */
+    /** Starts accepting on a bound socket, for connections with different destinations. */
     public static HttpListener routed(
-            SocketAddress address,
-            SocketLoops transport,
+            ListeningSocket socket,
             @Nullable ServerTls tls,
             Router router,
-            @Nullable ConnectionLimit connections)
-            throws IOException {
-        ServerBootstrap bootstrap =
-                transport
-                        .bootstrap(address, connections)
-                        .childHandler(
-                                new ChannelInitializer<Channel>() {
-                                    @Override
-                                    protected void initChannel(Channel connection)
-                                            throws Exception {
-                                        Routing.begin(
-                                                connection,
-                                                tls,
-                                                router,
-                                                chosen ->
-                                                        serve(
-                                                                connection.pipeline(),
-                                                                chosen.http()));
-                                    }
-                                });
-        return new HttpListener(SocketLoops.bind(bootstrap, address));
+            @Nullable ConnectionLimit connections) {
+        if (connections != null) {
+            connections.count(socket.channel());
+        }
+        socket.accept(connection ->
+                Routing.begin(
+                        connection,
+                        tls,
+                        router,
+                        chosen -> serve(connection.pipeline(), chosen.http())));
+        return new HttpListener(socket.channel());
     }
 
     public SocketAddress address() {

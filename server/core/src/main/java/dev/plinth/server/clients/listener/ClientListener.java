@@ -5,15 +5,13 @@ import dev.plinth.server.http2.ConnectionSettings;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.SinkLoggerFinder;
+import dev.plinth.server.shared.sockets.ListeningSocket;
 import dev.plinth.server.shared.threads.FairReads;
 import dev.plinth.server.shared.threads.LoopTurns;
 import dev.plinth.server.shared.tls.ServerTls;
 import dev.plinth.walio.io.SystemClock;
-import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
-import io.netty.channel.ChannelInitializer;
-import io.netty.channel.ChannelOption;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.util.concurrent.GlobalEventExecutor;
@@ -24,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,22 +63,20 @@ public final class ClientListener implements AutoCloseable {
             @Nullable PlainHttp plainHttp)
             throws IOException {
         Router router = Router.to(new Destination(methods, plainHttp));
-        return start(address, transport, options, router, tls, plainHttp != null);
+        return start(transport.bind(address), options, router, tls, plainHttp != null);
     }
 
     /**
-     * The same for connections with different destinations.
+     * Starts accepting on a bound socket, for connections with different destinations.
      *
      * @param servesHttp false to reject connections that are not gRPC
      */
     public static ClientListener start(
-            SocketAddress address,
-            SocketLoops transport,
+            ListeningSocket socket,
             ListenerOptions options,
             Router router,
             @Nullable ServerTls tls,
-            boolean servesHttp)
-            throws IOException {
+            boolean servesHttp) {
         ChannelGroup connections = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
 
         // On a TLS port that also serves HTTP, etcd handles gRPC with Go's HTTP server, which does
@@ -94,46 +91,37 @@ public final class ClientListener implements AutoCloseable {
                         options.memory().isTight(),
                         streamsMaxWarning(options.concurrentStreamsMax()));
         LoopTurns turns = HandshakeTurn.newTurns();
-        ServerBootstrap bootstrap =
-                transport
-                        .bootstrap(address, options.connections())
-                        .childOption(
-                                ChannelOption.RECVBUF_ALLOCATOR,
-                                new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock()))
-                        .childHandler(
-                                new ChannelInitializer<Channel>() {
-                                    @Override
-                                    protected void initChannel(Channel connection)
-                                            throws Exception {
-                                        connections.add(connection);
-                                        if (!connection.parent().isOpen()) {
-                                            // Accepted just before the listener stopped, which
-                                            // may have missed it among its connections.
-                                            var _ = connection.close();
-                                            return;
-                                        }
-                                        if (tls != null) {
-                                            connection.pipeline().addLast(new HandshakeTurn(turns));
-                                        }
-                                        Routing.begin(
-                                                connection,
-                                                tls,
-                                                router,
-                                                chosen -> serve(connection, chosen));
-                                    }
-
-                                    private void serve(Channel connection, Destination chosen) {
-                                        connection
-                                                .pipeline()
-                                                .addLast(
-                                                        new ProtocolSniffer(
-                                                                chosen.methods(),
-                                                                settings,
-                                                                options.certificatesNameUsers(),
-                                                                servesHttp ? chosen.http() : null));
-                                    }
-                                });
-        return new ClientListener(SocketLoops.bind(bootstrap, address), connections);
+        FairReads reads = new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock());
+        Function<Destination, ProtocolSniffer> sniffers =
+                chosen ->
+                        new ProtocolSniffer(
+                                chosen.methods(),
+                                settings,
+                                options.certificatesNameUsers(),
+                                servesHttp ? chosen.http() : null);
+        ConnectionLimit limit = options.connections();
+        if (limit != null) {
+            limit.count(socket.channel());
+        }
+        socket.accept(connection -> {
+            connection.config().setRecvByteBufAllocator(reads);
+            connections.add(connection);
+            if (!connection.parent().isOpen()) {
+                // Accepted just before the listener stopped, which may have missed it among its
+                // connections.
+                var _ = connection.close();
+                return;
+            }
+            if (tls != null) {
+                connection.pipeline().addLast(new HandshakeTurn(turns));
+            }
+            Routing.begin(
+                    connection,
+                    tls,
+                    router,
+                    chosen -> connection.pipeline().addLast(sniffers.apply(chosen)));
+        });
+        return new ClientListener(socket.channel(), connections);
     }
 
     /** Warns only once, because a busy connection reaches its limit with every call. */

@@ -1,14 +1,10 @@
 package dev.plinth.server.clients.listener;
 
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
-import io.netty.channel.ReflectiveChannelFactory;
-import io.netty.channel.ServerChannel;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The most connections that several listeners have open together. At the limit, they stop
@@ -41,24 +37,13 @@ public final class ConnectionLimit {
         return connectionsMax;
     }
 
-    /**
-     * Creates listening sockets whose connections count.
-     *
-     * @param limit null for no limit
-     */
-    public static ChannelFactory<ServerChannel> sockets(
-            Class<? extends ServerChannel> type, @Nullable ConnectionLimit limit) {
-        ChannelFactory<ServerChannel> sockets = new ReflectiveChannelFactory<>(type);
-        return limit == null ? sockets : () -> limit.counted(sockets.newChannel());
-    }
-
-    private ServerChannel counted(ServerChannel listener) {
-        listener.pipeline().addLast(new Counter());
+    /** Counts the connections of a listening socket. Call this right before it accepts them. */
+    public void count(Channel listener) {
+        listener.pipeline().addFirst(new Counter());
         synchronized (this) {
             listeners.add(listener);
         }
         var _ = listener.closeFuture().addListener(_ -> forget(listener));
-        return listener;
     }
 
     private synchronized void forget(Channel listener) {

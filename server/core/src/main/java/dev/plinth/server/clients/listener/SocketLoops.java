@@ -1,8 +1,8 @@
 package dev.plinth.server.clients.listener;
 
+import dev.plinth.server.shared.sockets.ListeningSocket;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
@@ -31,7 +31,6 @@ import java.util.Map;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The event loops for sockets. Uses native epoll if its library can be loaded, otherwise NIO.
@@ -85,16 +84,13 @@ public record SocketLoops(
     }
 
     /**
-     * Prepares a listener for clients. The caller adds the handlers of its connections.
+     * Binds a socket for clients, which accepts none yet.
      *
-     * @param connections counts the connections; null for no limit
+     * @throws IOException if the address cannot be bound
      */
-    public ServerBootstrap bootstrap(SocketAddress address, @Nullable ConnectionLimit connections) {
+    public ListeningSocket bind(SocketAddress address) throws IOException {
         ServerBootstrap bootstrap =
-                new ServerBootstrap()
-                        .group(group)
-                        .channelFactory(
-                                ConnectionLimit.sockets(serverChannel(address), connections));
+                new ServerBootstrap().group(group).channel(serverChannel(address));
         if (!(address instanceof LocalAddress)) {
             bootstrap.option(ChannelOption.SO_BACKLOG, BACKLOG);
         }
@@ -107,21 +103,7 @@ public record SocketLoops(
             }
         }
         listeningOptions(address).forEach(bootstrap::option);
-        return bootstrap;
-    }
-
-    /**
-     * Starts a listener. Returns its socket.
-     *
-     * @throws IOException if the address cannot be bound
-     */
-    public static Channel bind(ServerBootstrap bootstrap, SocketAddress address)
-            throws IOException {
-        ChannelFuture bound = bootstrap.bind(address).awaitUninterruptibly();
-        if (!bound.isSuccess()) {
-            throw new IOException(String.valueOf(bound.cause().getMessage()), bound.cause());
-        }
-        return bound.channel();
+        return ListeningSocket.bind(bootstrap, address);
     }
 
     public Map<ChannelOption<Boolean>, Boolean> listeningOptions(SocketAddress address) {

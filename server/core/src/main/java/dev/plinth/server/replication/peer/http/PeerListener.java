@@ -1,11 +1,10 @@
 package dev.plinth.server.replication.peer.http;
 
+import dev.plinth.server.shared.sockets.ListeningSocket;
 import dev.plinth.server.shared.threads.FairReads;
 import dev.plinth.server.shared.tls.ServerTls;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.bootstrap.ServerBootstrap;
-import io.netty.channel.Channel;
-import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.ServerChannel;
@@ -18,7 +17,6 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,12 +30,12 @@ public final class PeerListener implements AutoCloseable {
     private static final int READ_BYTES_MIN = 64;
     private static final int READ_BYTES_MAX = 64 << 10;
 
-    private final Channel channel;
+    private final ListeningSocket socket;
 
     private final ChannelGroup connections;
 
-    private PeerListener(Channel channel, ChannelGroup connections) {
-        this.channel = channel;
+    private PeerListener(ListeningSocket socket, ChannelGroup connections) {
+        this.socket = socket;
         this.connections = connections;
     }
 
@@ -59,59 +57,73 @@ public final class PeerListener implements AutoCloseable {
             @Nullable ServerTls tls,
             PeerRequests requests)
             throws IOException {
-        ChannelGroup connections = new DefaultChannelGroup(group.next(), /* stayClosed= */ true);
-        ServerBootstrap bootstrap =
-                new ServerBootstrap()
-                        .group(group)
-                        .channel(kind)
-                        .childOption(
-                                ChannelOption.RECVBUF_ALLOCATOR,
-                                new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock()));
+        return start(bind(address, group, kind, options), readNanos, tls, requests);
+    }
+
+    /**
+     * Binds a socket for other members, which accepts none yet.
+     *
+     * @throws IOException if the address cannot be bound
+     */
+    public static ListeningSocket bind(
+            SocketAddress address,
+            EventLoopGroup group,
+            Class<? extends ServerChannel> kind,
+            Map<ChannelOption<Boolean>, Boolean> options)
+            throws IOException {
+        ServerBootstrap bootstrap = new ServerBootstrap().group(group).channel(kind);
         if (address instanceof InetSocketAddress) {
             bootstrap
                     .childOption(ChannelOption.TCP_NODELAY, true)
                     .childOption(ChannelOption.SO_KEEPALIVE, true);
         }
-        bootstrap.childHandler(
-                new ChannelInitializer<Channel>() {
-                    @Override
-                    protected void initChannel(Channel connection) throws SSLException {
-                        connection
-                                .pipeline()
-                                .addLast(
-                                        new IdleStateHandler(
-                                                readNanos, 0, 0, TimeUnit.NANOSECONDS));
-                        if (tls != null) {
-                            tls.secure(connection);
-                        }
-                        connection
-                                .pipeline()
-                                .addLast(
-                                        new HttpServerCodec(
-                                                LINE_BYTES_MAX, HEADER_BYTES_MAX, CHUNK_BYTES_MAX))
-                                .addLast(new PeerConnection(requests));
-                        connections.add(connection);
-                    }
-                });
         options.forEach(bootstrap::option);
-        var bound = bootstrap.bind(address).awaitUninterruptibly();
-        if (!bound.isSuccess()) {
-            throw new IOException(String.valueOf(bound.cause().getMessage()), bound.cause());
-        }
-        return new PeerListener(bound.channel(), connections);
+        return ListeningSocket.bind(bootstrap, address);
+    }
+
+    /** Starts accepting on a socket from {@link #bind}. */
+    public static PeerListener start(
+            ListeningSocket socket,
+            long readNanos,
+            @Nullable ServerTls tls,
+            PeerRequests requests) {
+        ChannelGroup connections =
+                new DefaultChannelGroup(socket.channel().eventLoop(), /* stayClosed= */ true);
+        FairReads reads = new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock());
+        socket.accept(connection -> {
+            connection.config().setRecvByteBufAllocator(reads);
+            connection
+                    .pipeline()
+                    .addLast(new IdleStateHandler(readNanos, 0, 0, TimeUnit.NANOSECONDS));
+            if (tls != null) {
+                tls.secure(connection);
+            }
+            connection
+                    .pipeline()
+                    .addLast(new HttpServerCodec(LINE_BYTES_MAX, HEADER_BYTES_MAX, CHUNK_BYTES_MAX))
+                    .addLast(new PeerConnection(requests));
+            connections.add(connection);
+        });
+        return new PeerListener(socket, connections);
     }
 
     @Override
     public void close() {
-        channel.close().awaitUninterruptibly();
+        socket.close();
+    }
+
+    /** Also ends the open connections. */
+    public void closeWithConnections() {
+        close();
+        connections.close().awaitUninterruptibly();
     }
 
     /**
-     * Also ends the open connections, so that their clients reach the next listener at this
-     * address.
+     * Stops accepting and ends the open connections, so that their clients reach the next listener.
+     * The socket stays bound.
      */
-    public void closeWithConnections() {
-        close();
+    public void giveWay() {
+        socket.pause();
         connections.close().awaitUninterruptibly();
     }
 }

@@ -1,0 +1,153 @@
+package dev.plinth.server.boot;
+
+import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.replication.peer.http.PeerListener;
+import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.sockets.ListeningSocket;
+import java.io.IOException;
+import java.net.SocketAddress;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The sockets of a member's client and peer URLs. Like etcd, a member binds them before it opens
+ * its files. A TCP probe then succeeds without a quorum, and a client that connects during the
+ * start waits until it is served. Any thread.
+ */
+final class BoundPorts implements AutoCloseable {
+    private final SocketLoops loops;
+    private final Log log;
+    private final List<Port> peer;
+    private final List<Port> client;
+    private final List<Port> clientHttp;
+
+    BoundPorts(ServerConfig.Listeners urls, SocketLoops loops, Log log) {
+        this.loops = loops;
+        this.log = log;
+        peer = urls.peer().stream().map(url -> new Port(url, true)).toList();
+        client = urls.client().stream().map(url -> new Port(url, false)).toList();
+        clientHttp = urls.clientHttp().stream().map(url -> new Port(url, false)).toList();
+    }
+
+    List<Port> peer() {
+        return peer;
+    }
+
+    List<Port> client() {
+        return client;
+    }
+
+    List<Port> clientHttp() {
+        return clientHttp;
+    }
+
+    private List<Port> all() {
+        return Stream.of(peer, client, clientHttp).flatMap(List::stream).toList();
+    }
+
+    /**
+     * Binds all sockets, except for Unix sockets that have to wait until the member has its data
+     * directory.
+     *
+     * @throws StartException naming the first address that cannot be bound
+     */
+    void bind(Path dataDir) throws StartException {
+        for (Port port : all()) {
+            if (!port.url.isUnix() || !waitsFor(dataDir, Path.of(port.url.host()))) {
+                var _ = port.socket();
+            }
+        }
+    }
+
+    /**
+     * Binding replaces the socket's file. A member that is started twice by mistake must fail on
+     * the lock of its data directory before it takes the file away from the running one.
+     */
+    private static boolean waitsFor(Path dataDir, Path file) {
+        if (!Files.exists(file)) {
+            return !Files.exists(dataDir)
+                    && file.toAbsolutePath()
+                            .normalize()
+                            .startsWith(dataDir.toAbsolutePath().normalize());
+        }
+        try (SocketChannel probe = SocketChannel.open(StandardProtocolFamily.UNIX)) {
+            // A blocking call would wait for as long as the listener's queue is full.
+            probe.configureBlocking(false);
+            boolean _ = probe.connect(UnixDomainSocketAddress.of(file));
+            return true;
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    @Override
+    public void close() {
+        all().forEach(Port::close);
+    }
+
+    /** The socket of one URL. */
+    final class Port {
+        private final ListenUrl url;
+        private final boolean isForPeers;
+        private @Nullable ListeningSocket socket;
+
+        private Port(ListenUrl url, boolean isForPeers) {
+            this.url = url;
+            this.isForPeers = isForPeers;
+        }
+
+        ListenUrl url() {
+            return url;
+        }
+
+        /** Binds the socket if that has not happened yet. */
+        synchronized ListeningSocket socket() throws StartException {
+            if (socket == null) {
+                try {
+                    socket = bind(PortCheck.address(url, loops));
+                } catch (IOException e) {
+                    throw new StartException(PortCheck.failure(url, e), e);
+                }
+                // Any later, and this might remove the file of the member's next process.
+                var _ =
+                        socket.channel()
+                                .closeFuture()
+                                .addListener(_ -> PortCheck.removeSocket(url, log));
+            }
+            return socket;
+        }
+
+        private ListeningSocket bind(SocketAddress address) throws IOException {
+            return isForPeers
+                    ? PeerListener.bind(
+                            address,
+                            loops.peerLoop(),
+                            loops.serverChannel(address),
+                            loops.listeningOptions(address))
+                    : loops.bind(address);
+        }
+
+        /** Closes each connection at once, until a listener takes over. */
+        synchronized void turnAway() {
+            if (socket != null) {
+                socket.accept(ListeningSocket.Setup.CLOSE);
+            }
+        }
+
+        synchronized void close() {
+            if (socket != null) {
+                socket.close();
+            }
+        }
+    }
+}

@@ -1,0 +1,89 @@
+package dev.plinth.server.shared.sockets;
+
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import java.io.IOException;
+import java.net.SocketAddress;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
+
+/**
+ * A bound socket that accepts connections only when it is told to. Until then, the kernel completes
+ * them and keeps them in its queue, so their clients wait instead of being refused. Any thread.
+ */
+public final class ListeningSocket implements AutoCloseable {
+
+    /** Adds the handlers of an accepted connection, on its event loop. */
+    @FunctionalInterface
+    public interface Setup {
+        /** Closes each connection at once. */
+        Setup CLOSE =
+                connection -> {
+                    var _ = connection.close();
+                };
+
+        void begin(Channel connection) throws IOException;
+    }
+
+    private final Channel channel;
+    private final AtomicReference<Setup> setup;
+
+    private ListeningSocket(Channel channel, AtomicReference<Setup> setup) {
+        this.channel = channel;
+        this.setup = setup;
+    }
+
+    /**
+     * Binds the address, without accepting yet.
+     *
+     * @param bootstrap has the event loops, the type of socket and the options
+     * @throws IOException if the address cannot be bound
+     */
+    public static ListeningSocket bind(ServerBootstrap bootstrap, SocketAddress address)
+            throws IOException {
+        AtomicReference<Setup> setup = new AtomicReference<>(Setup.CLOSE);
+        ChannelFuture bound =
+                bootstrap
+                        .option(ChannelOption.AUTO_READ, false)
+                        .childHandler(
+                                new ChannelInitializer<Channel>() {
+                                    @Override
+                                    protected void initChannel(Channel connection)
+                                            throws IOException {
+                                        Objects.requireNonNull(setup.get()).begin(connection);
+                                    }
+                                })
+                        .bind(address)
+                        .awaitUninterruptibly();
+        if (!bound.isSuccess()) {
+            throw new IOException(String.valueOf(bound.cause().getMessage()), bound.cause());
+        }
+        return new ListeningSocket(bound.channel(), setup);
+    }
+
+    /** Accepts the waiting connections and all further ones. */
+    public void accept(Setup next) {
+        setup.set(next);
+        channel.config().setAutoRead(true);
+    }
+
+    /** Leaves further connections in the kernel's queue, until the next {@link #accept}. */
+    public void pause() {
+        channel.config().setAutoRead(false);
+    }
+
+    public Channel channel() {
+        return channel;
+    }
+
+    /** Resets the connections that wait, and leaves the accepted ones open. */
+    @Override
+    public void close() {
+        if (!channel.closeFuture().isDone()) {
+            channel.close().awaitUninterruptibly();
+        }
+    }
+}
