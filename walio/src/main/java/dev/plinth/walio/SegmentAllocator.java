@@ -18,6 +18,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,6 +46,9 @@ final class SegmentAllocator implements AutoCloseable {
 
     /** An elastic log may be this many times larger than its pace asks for. */
     private static final int SLACK = 4;
+
+    /** A segment takes at most this part of the log's limit. */
+    static final int LIMIT_PARTS = 8;
 
     /** The next segment, locked and still under its temporary name. */
     record Prepared(Path path, SegmentFile file, long bytes) {}
@@ -97,6 +101,9 @@ final class SegmentAllocator implements AutoCloseable {
 
     /** Wakes the caller of {@link #step}; null if there is none. */
     private volatile @Nullable Runnable driver;
+
+    /** See {@link WriteAheadLog#limitTo}. */
+    private volatile LongSupplier limit = () -> Long.MAX_VALUE;
 
     private volatile LongConsumer onBegin = _ -> {};
     private volatile LongConsumer onEnd = _ -> {};
@@ -153,6 +160,21 @@ final class SegmentAllocator implements AutoCloseable {
         if (wakeUp != null) {
             wakeUp.run();
         }
+    }
+
+    void limitTo(LongSupplier bytes) {
+        limit = bytes;
+    }
+
+    /**
+     * Small segments come and go many times a second, and a process may have a thousand such logs.
+     */
+    System.Logger.Level routineLevel() {
+        return options.isElastic() ? System.Logger.Level.DEBUG : System.Logger.Level.INFO;
+    }
+
+    long limitBytes() {
+        return limit.getAsLong();
     }
 
     SegmentSizes sizes() {
@@ -343,7 +365,11 @@ final class SegmentAllocator implements AutoCloseable {
             return options.segmentBytes();
         }
         long bytes = sizes.next(pace.position(), freeBytes(), clock.monotonicNanos());
-        return Math.min(bytes, nextBytesMax);
+        long allowed =
+                Math.max(
+                        options.smallestSegmentBytes(),
+                        Long.highestOneBit(limitBytes() / LIMIT_PARTS));
+        return Math.min(Math.min(bytes, allowed), nextBytesMax);
     }
 
     private SegmentDraft openDraft(long bytes) throws IOException {

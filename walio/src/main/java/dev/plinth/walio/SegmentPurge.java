@@ -46,7 +46,7 @@ final class SegmentPurge {
                 }
                 break;
             }
-            LOG.log(System.Logger.Level.INFO, "purged: path={0}", path);
+            LOG.log(allocator.routineLevel(), "purged: path={0}", path);
             removed.add(path);
         }
         return removed;

@@ -4,13 +4,17 @@ import dev.plinth.walio.frame.Frame;
 import dev.plinth.walio.io.Check;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.Errno;
+import dev.plinth.walio.io.PosixException;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -71,6 +75,12 @@ public final class WriteAheadLog implements AutoCloseable {
     private final HeldSegments held;
     private final TailWriter tail;
     private final AtomicReference<@Nullable Throwable> fence = new AtomicReference<>();
+
+    /** Two purges at once would try to delete the same file. */
+    private final Object purging = new Object();
+
+    /** About how much was released since the limit last caused a purge. */
+    private final AtomicLong releasedBytes = new AtomicLong();
 
     private SegmentName tailName;
 
@@ -473,7 +483,7 @@ public final class WriteAheadLog implements AutoCloseable {
             held.add(name, next.file());
             options.observer().cut(path);
             allocator.add(() ->
-                    LOG.log(System.Logger.Level.INFO, "created a new WAL segment: path={0}", path));
+                    LOG.log(allocator.routineLevel(), "created a new WAL segment: path={0}", path));
         } catch (WalFencedException e) {
             throw e;
         } catch (IOException | RuntimeException | Error e) {
@@ -654,6 +664,38 @@ public final class WriteAheadLog implements AutoCloseable {
     public void releaseTo(long index) throws IOException {
         for (SegmentFile file : held.releaseTo(index)) {
             allocator.release(file);
+            releasedBytes.addAndGet(segmentBytes());
+        }
+        if (releasedBytes.get() >= allocator.limitBytes() / SegmentAllocator.LIMIT_PARTS) {
+            releasedBytes.set(0);
+            allocator.add(this::purgeToLimit);
+        }
+    }
+
+    /**
+     * Limits the files of an elastic log. A new segment takes at most an eighth of the limit. While
+     * the files take more than half of it, released segments are deleted without waiting for a
+     * {@link #purge}. So the log stays within the limit if the caller releases what it has written
+     * after each quarter of it. Any thread.
+     *
+     * @param bytes gives the limit, which may change. Any thread may ask it
+     * @throws IllegalStateException if the log is not elastic
+     */
+    public void limitTo(LongSupplier bytes) {
+        if (!options.isElastic()) {
+            throw new IllegalStateException("only an elastic log has a limit");
+        }
+        allocator.limitTo(bytes);
+    }
+
+    private void purgeToLimit() throws IOException {
+        try {
+            var _ = purge(Integer.MAX_VALUE, allocator.limitBytes() / 2);
+        } catch (PosixException e) {
+            // Without a free descriptor, the files can wait for the next purge.
+            if (e.errno() != Errno.EMFILE && e.errno() != Errno.ENFILE) {
+                throw e;
+            }
         }
     }
 
@@ -672,7 +714,13 @@ public final class WriteAheadLog implements AutoCloseable {
         long wanted = allocator.sizes().reviewed();
         long bytesMax =
                 wanted < options.segmentBytes() ? 2L * segmentsMax * wanted : Long.MAX_VALUE;
-        return new SegmentPurge(disk, directory, allocator).run(segmentsMax, bytesMax);
+        return purge(segmentsMax, bytesMax);
+    }
+
+    private List<Path> purge(int segmentsMax, long bytesMax) throws IOException {
+        synchronized (purging) {
+            return new SegmentPurge(disk, directory, allocator).run(segmentsMax, bytesMax);
+        }
     }
 
     /**
