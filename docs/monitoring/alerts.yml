@@ -1,5 +1,7 @@
 # Alert rules for Prometheus. They also work for members of etcd, except the rules with metrics that begin with plinth_.
 # The job "plinth" is the one in the scrape configuration in docs/operate/monitoring.md.
+# Only the rules named PlinthKeyspace... cover keyspaces. The others cover the main store, and the process, its
+# disk and its network. Each keyspace has the same metrics at /keyspaces/NAME/metrics on the metrics port.
 groups:
   - name: plinth
     rules:
@@ -105,6 +107,13 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} refuses requests because its memory budget is used up"
+      - alert: PlinthRefusesCalls
+        expr: plinth_server_refusing{job="plinth", reason!~"learner|no-leader|alarm-.*"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} refuses calls ({{ $labels.reason }}); plinth ctl doctor has the remedy"
       - alert: PlinthNamespaceFull
         expr: increase(plinth_namespace_quota_refusals_total{job="plinth"}[10m]) > 0
         labels:
@@ -199,6 +208,20 @@ groups:
           severity: critical
         annotations:
           summary: "the keyspace {{ $labels.keyspace }} has an alarm, and refuses writes"
+      - alert: PlinthKeyspaceRefusesCalls
+        expr: plinth_keyspace_refusing{job="plinth", reason!~"learner|no-leader|not-running|port-closed|alarm-.*"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} refuses calls of the keyspace {{ $labels.keyspace }} ({{ $labels.reason }}); plinth ctl keyspace status has the remedy"
+      - alert: PlinthKeyspaceAtItsLimits
+        expr: rate(plinth_keyspace_refusals{job="plinth"}[5m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the keyspace {{ $labels.keyspace }} keeps reaching its memory budget or the quota of a prefix on {{ $labels.instance }}"
       - alert: PlinthKeyspaceNearQuota
         expr: >-
           max by (job, keyspace) (plinth_keyspace_db_size_bytes{job="plinth"} / plinth_keyspace_quota_bytes{job="plinth"}) > 0.9

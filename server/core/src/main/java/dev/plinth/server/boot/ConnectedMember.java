@@ -4,6 +4,7 @@ import dev.plinth.server.boot.engine.DamageSetup;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Loops;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.MemberMetrics;
 import dev.plinth.server.boot.engine.PromotionMetrics;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.clients.api.OwnLeases;
@@ -135,6 +136,7 @@ public final class ConnectedMember {
                                 log));
         services = core.services(around, engine, cluster, threads, wired.passwords, wired.random);
 
+        new MemberMetrics(around.metrics()).obstacles(services.state());
         periodic = new PeriodicTasks(around, engine, core.received(), services, remote);
         timers = periodic.timers(consensus, core.auth(), corruption);
         damageWatch.accept(timers);

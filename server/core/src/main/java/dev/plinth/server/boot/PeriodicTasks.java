@@ -156,6 +156,7 @@ final class PeriodicTasks {
                         ? new Shrinker(files.wal(), consensus, engine.backend())
                         : null;
         timers.every(30 * SECOND, () -> purge(snapshots, databases, shrinker));
+        timers.every(30 * SECOND, () -> services.memory().share().disk().measure());
         return timers;
     }
 

@@ -1,5 +1,6 @@
 package dev.plinth.server.insight;
 
+import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.insight.Diagnosis.Severity;
 import dev.plinth.server.insight.MetricsPage.Reading;
 import dev.plinth.server.insight.latency.SlowCallReport;
@@ -54,6 +55,7 @@ public final class Examination {
         if (slowCalls != null) {
             SlowCallRules.apply(examination, slowCalls);
         }
+        examination.shortages();
         StorageRules.apply(examination);
         ClusterRules.apply(examination);
         examination.certificates();
@@ -81,6 +83,25 @@ public final class Examination {
     void otherwise(String topic, String text, double figure) {
         if (findings.stream().noneMatch(finding -> finding.topic().equals(topic))) {
             findings.add(Diagnosis.fine(topic, text, figure));
+        }
+    }
+
+    private void shortages() {
+        for (Obstacle each : Obstacle.values()) {
+            boolean holds =
+                    metrics.all("plinth_server_refusing").stream()
+                            .anyMatch(series ->
+                                    series.value() > 0
+                                            && series.label("reason").equals(each.label()));
+            if (holds && each.isShortage()) {
+                String topic =
+                        switch (each) {
+                            case QUOTA -> "quota";
+                            case DISK, SNAPSHOT -> "disk";
+                            default -> "load";
+                        };
+                found(Severity.ERROR, topic, each.text(), each.remedy());
+            }
         }
     }
 

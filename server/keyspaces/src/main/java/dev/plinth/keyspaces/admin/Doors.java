@@ -21,6 +21,11 @@ public interface Doors {
     /** Why a keyspace's port is not open; null if it is. */
     @Nullable String portTrouble(int port);
 
+    /** Whether a keyspace gets no further connection on this member. */
+    default boolean isFull(long clusterId) {
+        return false;
+    }
+
     /** The main store's open connections that this catalog would refuse, or lead elsewhere. */
     List<Names> lockedOut(Catalog next);
 

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param id its cluster ID, in hexadecimal
  * @param keptUntil when a deleted keyspace loses its files, in UTC; otherwise null
+ * @param isMissing see {@link Keyspace#isMissing}
  */
 public record KeyspaceEntry(
         String name,
@@ -19,7 +20,8 @@ public record KeyspaceEntry(
         Keyspace.State state,
         Address address,
         long quotaBytes,
-        @Nullable String keptUntil) {
+        @Nullable String keptUntil,
+        boolean isMissing) {
     static KeyspaceEntry of(Keyspace keyspace) {
         return new KeyspaceEntry(
                 keyspace.name(),
@@ -31,7 +33,8 @@ public record KeyspaceEntry(
                         ? Instant.ofEpochMilli(keyspace.keepUntilMillis())
                                 .truncatedTo(ChronoUnit.SECONDS)
                                 .toString()
-                        : null);
+                        : null,
+                keyspace.isMissing());
     }
 
     public boolean isDeleted() {

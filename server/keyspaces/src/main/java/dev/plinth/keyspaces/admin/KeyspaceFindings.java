@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.admin;
 
 import dev.plinth.keyspaces.admin.ReplicaReport.Role;
+import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.insight.Amounts;
 import dev.plinth.server.insight.Diagnosis;
@@ -17,7 +18,8 @@ import java.util.stream.Collectors;
  * The doctor's findings about this member's keyspaces. Each kind has one line, however many
  * keyspaces have it.
  */
-record KeyspaceFindings(KeyspaceFindings.StrayFiles strayFiles, Certificates certificates) {
+record KeyspaceFindings(
+        KeyspaceFindings.StrayFiles strayFiles, KeptFiles keptFiles, Certificates certificates) {
     static final String TOPIC = "keyspaces";
 
     private static final int NAMES_MAX = 8;
@@ -58,7 +60,7 @@ record KeyspaceFindings(KeyspaceFindings.StrayFiles strayFiles, Certificates cer
     /**
      * @param replicas one for each entry, in the same order
      */
-    List<Diagnosis> of(List<KeyspaceEntry> entries, List<ReplicaReport> replicas) {
+    List<Diagnosis> of(Catalog catalog, List<KeyspaceEntry> entries, List<ReplicaReport> replicas) {
         Map<Kind, List<String>> names = new EnumMap<>(Kind.class);
         for (int i = 0; i < entries.size(); i++) {
             ReplicaReport replica = replicas.get(i);
@@ -78,14 +80,15 @@ record KeyspaceFindings(KeyspaceFindings.StrayFiles strayFiles, Certificates cer
                 findings.add(
                         Diagnosis.of(
                                 kind.level, TOPIC, kind.text + ": " + some(all), kind.remedy)));
-        addFiles(findings);
+        addFiles(catalog, findings);
         if (!entries.isEmpty()) {
             findings.addAll(certificates.ofPeerPort(entries));
             if (names.isEmpty()) {
                 findings.add(
                         Diagnosis.fine(
                                 TOPIC,
-                                Amounts.count(entries.size()) + " running, each with a leader",
+                                Amounts.count(entries.size())
+                                        + " running, each with a leader; --keyspace NAME examines the history, load and automation of one",
                                 0));
             }
         }
@@ -114,8 +117,9 @@ record KeyspaceFindings(KeyspaceFindings.StrayFiles strayFiles, Certificates cer
         return kinds;
     }
 
-    private void addFiles(List<Diagnosis> findings) {
+    private void addFiles(Catalog catalog, List<Diagnosis> findings) {
         try {
+            findings.addAll(keptFiles.findings(catalog));
             List<String> stray = strayFiles.ids();
             if (!stray.isEmpty()) {
                 findings.add(

@@ -57,7 +57,10 @@ final class KeyspaceService implements AutoCloseable {
                         parts.doors(),
                         main.state().member(),
                         certificates,
-                        new KeyspaceFindings(this::strayFiles, certificates));
+                        new KeyspaceFindings(
+                                this::strayFiles,
+                                new KeptFiles(disk, dataDir.resolve(KeyspaceAdmin.KEYSPACES)),
+                                certificates));
     }
 
     private void later(Runnable task) {

@@ -55,6 +55,12 @@ public record MemberDoors(
     }
 
     @Override
+    public boolean isFull(long clusterId) {
+        Entrance open = entrance.get();
+        return open != null && open.isFull(clusterId);
+    }
+
+    @Override
     public List<Visitor> tenants() {
         Entrance open = entrance.get();
         return open == null ? List.of() : open.tenants();

@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.admin.MemberReport.Detail;
 import dev.plinth.keyspaces.admin.ReplicaReport.Role;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.keyspaces.local.KeyspaceObstacles;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.call.MemberState;
@@ -55,7 +56,7 @@ record Reports(
         List<ReplicaReport> replicas =
                 detail == Detail.CATALOG ? List.of() : replicas(live, proved, nanosLeft / 8);
         return detail == Detail.FINDINGS
-                ? report(false, List.of(), List.of(), findings.of(live, replicas))
+                ? report(false, List.of(), List.of(), findings.of(local.catalog(), live, replicas))
                 : report(isCurrent, entries, replicas, List.of());
     }
 
@@ -192,31 +193,23 @@ record Reports(
     private List<String> problems(
             KeyspaceEntry entry, Replica replica, Predicate<String> isCertified) {
         List<String> problems = new ArrayList<>();
-        int port = entry.address().port();
-        String closed =
-                port != 0 && entry.state() == Keyspace.State.ACTIVE
-                        ? doors.portTrouble(port)
-                        : null;
-        if (closed != null) {
-            problems.add("port " + port + " is not open: " + closed + "; it keeps trying");
+        List<KeyspaceObstacles.Found> found = new ArrayList<>();
+        if (entry.state() == Keyspace.State.ACTIVE) {
+            found.addAll(
+                    new KeyspaceObstacles(local, doors::portTrouble, doors::isFull)
+                            .atEntrance(replica.clusterId(), entry.address()));
         }
-        String hold = local.holdOn(entry.address());
-        if (hold != null) {
-            problems.add(hold);
-        }
+        found.addAll(KeyspaceObstacles.of(replica));
+        found.stream()
+                .map(KeyspaceObstacles.Found::text)
+                .filter(text -> !text.isEmpty())
+                .forEach(problems::add);
         for (String name : entry.address().serverNames()) {
             if (!isCertified.test(name)) {
                 problems.add("--cert-file is not valid for the server name " + name);
             }
         }
-        String damage = replica.services().state().member().damage();
-        if (damage != null) {
-            problems.add("a damaged page stops its writes: " + damage);
-        }
-        String stall = replica.watchdog().complaint();
-        if (stall != null) {
-            problems.add(stall);
-        }
+
         return problems;
     }
 }

@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.admin;
 
 import com.google.protobuf.StringValue;
+import dev.plinth.keyspaces.memory.DiskReserve;
 import dev.plinth.mvcc.backend.BackendSnapshot;
 import dev.plinth.server.insight.Amounts;
 import dev.plinth.server.shared.observe.Log;
@@ -8,6 +9,7 @@ import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.snapshot.SavedSnapshot;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.FileSystemStatus;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -27,7 +29,7 @@ final class Transfers implements AutoCloseable {
     static final int OPEN_MAX = 8;
     static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    /** What stays free for the logs and databases of the other keyspaces. */
+    /** The least that stays free for the logs and databases of the other keyspaces. */
     static final long RESERVE_BYTES = 256L << 20;
 
     /** In Base64, this fits into a message whatever {@code --max-request-bytes} says. */
@@ -77,14 +79,16 @@ final class Transfers implements AutoCloseable {
         }
         Path keyspaces = dataDir.resolve(KeyspaceAdmin.KEYSPACES);
         Path place = disk.exists(keyspaces) ? keyspaces : dataDir;
-        long free = Math.max(0, disk.fileSystem(place).availableBytes() - promised);
-        if (free - RESERVE_BYTES < bytes) {
+        FileSystemStatus status = disk.fileSystem(place);
+        long free = Math.max(0, status.availableBytes() - promised);
+        long reserve = Math.max(RESERVE_BYTES, DiskReserve.bytesOf(status));
+        if (free - reserve < bytes) {
             throw RefusedException.unmapped(
                     "the snapshot needs %s in %s, and %s %s, but only %s are"
                             .formatted(
                                     Amounts.bytes((double) bytes),
                                     place,
-                                    Amounts.bytes((double) RESERVE_BYTES),
+                                    Amounts.bytes((double) reserve),
                                     KeyspaceCalls.NO_ROOM,
                                     Amounts.bytes((double) free)));
         }

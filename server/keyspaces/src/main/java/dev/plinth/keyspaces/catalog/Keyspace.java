@@ -22,6 +22,9 @@ public record Keyspace(
         Map<Long, Long> seats,
         long keepUntilMillis,
         Origin origin) {
+    /** What operators see in place of the state of a keyspace that {@link #isMissing}. */
+    public static final String MISSING = "missing";
+
     /** Only an active keyspace serves clients, and a deleted one has no replicas that run. */
     public enum State {
         CREATING,
@@ -83,6 +86,11 @@ public record Keyspace(
      */
     public boolean isOrphan() {
         return origin.isOrphan();
+    }
+
+    /** Whether it should serve, but has not been restored together with the main store. */
+    public boolean isMissing() {
+        return isOrphan() && state != State.DELETED;
     }
 
     /** Whether it is deleted for good, and only waits for the members to delete its files. */

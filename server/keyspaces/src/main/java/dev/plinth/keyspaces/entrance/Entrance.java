@@ -3,6 +3,7 @@ package dev.plinth.keyspaces.entrance;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.local.KeyspaceObstacles;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.metrics.KeyspaceMetrics;
 import dev.plinth.keyspaces.metrics.KeyspacePages;
@@ -68,11 +69,7 @@ public final class Entrance implements AutoCloseable {
                         clients.connectionsMax(),
                         plan.tenantConnectionsMax());
         metrics =
-                new KeyspaceMetrics(
-                        keyspaces,
-                        reception::connections,
-                        port -> portTrouble(port) != null,
-                        around.clock());
+                new KeyspaceMetrics(keyspaces, reception::connections, obstacles(), around.clock());
         doorway =
                 new Doorway(
                         reception,
@@ -104,9 +101,11 @@ public final class Entrance implements AutoCloseable {
         metrics.register(
                 member.opened().around().metrics(),
                 Stream.of(Refusal.values()).map(Refusal::label).toList());
+        metrics.countFor(member.services().state().others());
         clients.screenMetricsWith(
                 new KeyspacePages(
                         keyspaces,
+                        obstacles(),
                         name -> reception.rules().isTenant(name),
                         replica -> doorway.servicesOf(replica).get().endpoints()));
         clients.routeWith(doorway.router(0)).forEach(doorway::adopt);
@@ -155,6 +154,15 @@ public final class Entrance implements AutoCloseable {
     /** Why a keyspace's port could not be opened, which is tried again; otherwise null. */
     public @Nullable String portTrouble(int port) {
         return ports.trouble(port);
+    }
+
+    /** Whether a keyspace gets no further connection on this member. */
+    public boolean isFull(long clusterId) {
+        return reception.isFull(clusterId);
+    }
+
+    private KeyspaceObstacles obstacles() {
+        return new KeyspaceObstacles(keyspaces, this::portTrouble, this::isFull);
     }
 
     /** How the keyspaces' open connections have come in. */

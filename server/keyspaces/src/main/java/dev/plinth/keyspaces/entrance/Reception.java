@@ -200,6 +200,11 @@ public final class Reception {
         return shares.count(clusterId);
     }
 
+    /** Whether {@link #bind} would refuse a further connection of a keyspace. */
+    synchronized boolean isFull(long clusterId) {
+        return !shares.hasRoom(clusterId) && shares.richerThan(clusterId) == null;
+    }
+
     private Verdict decide(Rules rules, Visitor visitor, boolean mayWait) {
         return switch (rules.choose(visitor)) {
             case Choice.Main _ ->

@@ -17,12 +17,12 @@ import java.util.function.LongSupplier;
  * disk would stop every store, also the main one.
  *
  * <p>The reserve is a tenth of the disk, and at most 2 GiB. Once it is touched, the keyspaces whose
- * databases have at least the mean size may not grow. Once half of it is gone, none may. Deletes,
+ * files have at least the mean size may not grow. Once half of it is gone, none may. Deletes,
  * compactions and defragmentations go on, and the refusals end when there is room again.
  *
- * <p>Any thread. It looks at the disk only while somebody writes.
+ * <p>Any thread. It looks at the disk when it is asked, at most ten times a second.
  */
-final class DiskReserve {
+public final class DiskReserve {
     static final long LOOK_NANOS = 100_000_000;
 
     private static final int RESERVE_PARTS = 10;
@@ -37,7 +37,12 @@ final class DiskReserve {
     private final ReentrantLock looking = new ReentrantLock();
     private volatile long dueNanos;
 
-    /** Only smaller databases may grow. */
+    /** The free space beyond the reserve; negative once that is touched. */
+    private volatile long spareBytes = Long.MAX_VALUE;
+
+    private volatile boolean isExhausted;
+
+    /** Only smaller keyspaces may grow. */
     private volatile long sizeLimit = ANY_SIZE;
 
     DiskReserve(Disk disk, Path directory, Clock clock, Log log) {
@@ -57,7 +62,30 @@ final class DiskReserve {
         sizes.remove(sizeBytes);
     }
 
+    /** How much of a file system the keyspaces leave free. */
+    public static long bytesOf(FileSystemStatus status) {
+        return Math.min(status.totalBytes() / RESERVE_PARTS, RESERVE_BYTES_MAX);
+    }
+
     boolean mayGrow(LongSupplier sizeBytes) {
+        lookIfDue();
+        long limit = sizeLimit;
+        return limit == ANY_SIZE || sizeBytes.getAsLong() < limit;
+    }
+
+    /** The free space beyond the reserve; negative once that is touched. */
+    long spareBytes() {
+        lookIfDue();
+        return spareBytes;
+    }
+
+    /** Whether three quarters of the reserve are gone. */
+    boolean isExhausted() {
+        lookIfDue();
+        return isExhausted;
+    }
+
+    private void lookIfDue() {
         long now = clock.monotonicNanos();
         if (now - dueNanos >= 0 && looking.tryLock()) {
             try {
@@ -67,8 +95,6 @@ final class DiskReserve {
                 looking.unlock();
             }
         }
-        long limit = sizeLimit;
-        return limit == ANY_SIZE || sizeBytes.getAsLong() < limit;
     }
 
     private void look() {
@@ -78,8 +104,10 @@ final class DiskReserve {
         } catch (IOException _) {
             return; // The writes report a disk that has failed.
         }
-        long reserve = Math.min(status.totalBytes() / RESERVE_PARTS, RESERVE_BYTES_MAX);
+        long reserve = bytesOf(status);
         long free = status.availableBytes();
+        spareBytes = free - reserve;
+        isExhausted = free < reserve / 4;
         long before = sizeLimit;
         sizeLimit = free >= reserve ? ANY_SIZE : free >= reserve / 2 ? meanBytes() : 0;
         if (before == ANY_SIZE && sizeLimit != ANY_SIZE) {

@@ -13,8 +13,8 @@ import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.shared.memory.Overdrafts;
 import dev.plinth.server.state.storage.BackendSlot;
+import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
-import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.walio.WalOptions;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.WritePath;
@@ -23,7 +23,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Semaphore;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -76,11 +75,8 @@ public final class KeyspaceEngines implements ReplicaEngines {
     private final EngineOptions options;
     private final Map<Kind, MemoryDivision> divisions = new EnumMap<>(Kind.class);
     private final Overdrafts overdrafts;
-    private final DiskReserve disk;
+    private final SharedDisk disk;
     private final MemoryShare mainMemory;
-
-    /** Null without {@code --wal-dir}. */
-    private final @Nullable DiskReserve logDisk;
 
     private volatile @Nullable Reclaimer reclaimer;
 
@@ -121,11 +117,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
                 new Overdrafts(
                         totalBytes(Kind.REQUESTS) / OVERDRAFT_PARTS,
                         task -> reclaim(by -> by.inASecond(task)));
-        disk = new DiskReserve(main.disk(), main.dir().root(), main.clock(), main.log());
-        logDisk =
-                main.config().identity().walDir() == null
-                        ? null
-                        : new DiskReserve(main.disk(), main.dir().wal(), main.clock(), main.log());
+        disk = new SharedDisk(main);
     }
 
     private static BackendOptions withSmallBuffer(BackendOptions usual) {
@@ -170,26 +162,30 @@ public final class KeyspaceEngines implements ReplicaEngines {
     }
 
     @Override
-    public void join(Engine engine, RunningParts parts) {
+    public void join(Engine engine, DataDir dir, RunningParts parts) {
         MemoryShare share = engine.opener().share();
         BackendSlot backend = engine.backend();
-        LongSupplier sizeBytes = () -> backend.get().sizeBytes();
+
         long clusterId = engine.membership().clusterId();
         divisions.forEach(
                 (kind, division) -> division.add(share.of(kind), loan(kind, share, clusterId)));
         Overdrafts.Account account =
                 overdrafts.open(() -> reclaim(by -> by.disconnect(clusterId, Kind.SHARED)));
         share.limitOverdrafts(account);
-        disk.add(sizeBytes);
-        BooleanSupplier logMayGrow = joinLogs(engine, parts);
-        share.limitDisk(() -> disk.mayGrow(sizeBytes) && logMayGrow.getAsBoolean());
+        SharedDisk.Share files = disk.join(clusterId, dir, () -> backend.get().sizeBytes());
+        share.limitDisk(files);
         parts.onClose(
                 "share of the memory",
                 () -> {
                     account.close();
-                    disk.remove(sizeBytes);
+                    files.close();
                     divisions.forEach((kind, division) -> division.remove(share.of(kind)));
                 });
+    }
+
+    @Override
+    public boolean lacksRoom(long clusterId) {
+        return disk.keepsStopped(clusterId);
     }
 
     /** Call this before the first replica joins. Without it, nothing is taken back. */
@@ -253,17 +249,5 @@ public final class KeyspaceEngines implements ReplicaEngines {
 
     private MemoryDivision division(Kind kind) {
         return Objects.requireNonNull(divisions.get(kind));
-    }
-
-    /** The size of a log follows that of its segments. */
-    private BooleanSupplier joinLogs(Engine engine, RunningParts parts) {
-        DiskReserve reserve = logDisk;
-        if (reserve == null || !(engine.found().log() instanceof WalEntryLog log)) {
-            return () -> true;
-        }
-        LongSupplier sizeBytes = log.wal()::segmentBytes;
-        reserve.add(sizeBytes);
-        parts.onClose("share of the log's disk", () -> reserve.remove(sizeBytes));
-        return () -> reserve.mayGrow(sizeBytes);
     }
 }

@@ -3,6 +3,7 @@ package dev.plinth.keyspaces.memory;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
 
 /**
@@ -16,5 +17,8 @@ public interface ReplicaEngines {
     long totalBytes(Kind kind);
 
     /** Gives an opened replica its share of the memory and the disk, until its parts are closed. */
-    void join(Engine engine, RunningParts parts);
+    void join(Engine engine, DataDir dir, RunningParts parts);
+
+    /** Whether a keyspace's replica has stopped for lack of room on the disk, and must stay so. */
+    boolean lacksRoom(long clusterId);
 }

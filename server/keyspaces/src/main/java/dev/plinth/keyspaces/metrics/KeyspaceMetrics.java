@@ -2,19 +2,21 @@ package dev.plinth.keyspaces.metrics;
 
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.keyspaces.local.KeyspaceObstacles;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.metrics.Reading.Store;
+import dev.plinth.server.clients.call.OtherStores;
 import dev.plinth.server.shared.observe.Counter;
 import dev.plinth.server.shared.observe.Labeled;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.walio.io.Clock;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Function;
-import java.util.function.IntPredicate;
 import java.util.function.LongToIntFunction;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -37,7 +39,7 @@ public final class KeyspaceMetrics {
 
     private final LocalKeyspaces keyspaces;
     private final LongToIntFunction connections;
-    private final IntPredicate isClosedPort;
+    private final KeyspaceObstacles obstacles;
     private final Clock clock;
     private volatile @Nullable Labeled<Counter> refusals;
     private volatile boolean hasChanged = true;
@@ -46,16 +48,15 @@ public final class KeyspaceMetrics {
 
     /**
      * @param connections counts them by a keyspace's cluster ID
-     * @param isClosedPort whether a port could not be opened
      */
     public KeyspaceMetrics(
             LocalKeyspaces keyspaces,
             LongToIntFunction connections,
-            IntPredicate isClosedPort,
+            KeyspaceObstacles obstacles,
             Clock clock) {
         this.keyspaces = keyspaces;
         this.connections = connections;
-        this.isClosedPort = isClosedPort;
+        this.obstacles = obstacles;
         this.clock = clock;
     }
 
@@ -70,15 +71,26 @@ public final class KeyspaceMetrics {
         refusals = refused;
         metrics.gauges(
                 "plinth_keyspace_states",
-                "Keyspaces that are creating, active, or deleted with their files kept.",
+                "Keyspaces that are creating, active, missing after a restore of the main store, or deleted with their files kept.",
                 "state",
                 this::states);
         metrics.gauges(
                 "plinth_keyspace_replicas",
-                "Active keyspaces that are, on this member, serving, leading, down, leaderless, alarmed, near-quota or port-closed.",
+                "Active keyspaces that are, on this member, serving, leading, down, leaderless, alarmed, refusing, near-quota or port-closed.",
                 "condition",
                 this::conditions);
         registerEach(metrics);
+    }
+
+    /** Lets the main store's probes and status count the keyspaces. */
+    public void countFor(OtherStores others) {
+        others.countWith(
+                () ->
+                        (int)
+                                keyspaces.catalog().keyspaces().stream()
+                                        .filter(each -> each.state() != State.DELETED)
+                                        .count(),
+                () -> (int) readings().stream().filter(each -> !each.reasons().isEmpty()).count());
     }
 
     private void registerEach(Metrics metrics) {
@@ -117,6 +129,31 @@ public final class KeyspaceMetrics {
                 "Quota for the keyspace's database file.",
                 "keyspace",
                 stored(Store::quotaBytes));
+        metrics.gauges(
+                "plinth_keyspace_disk_bytes",
+                "Size of all files of the keyspace on this member, with its log.",
+                "keyspace",
+                stored(Store::diskBytes));
+        metrics.gauges(
+                "plinth_keyspace_refusals",
+                "Requests of the keyspace that were rejected or delayed for lack of memory, or rejected by the quota of a prefix.",
+                "keyspace",
+                stored(Store::refusedCalls));
+        metrics.gauges(
+                "plinth_keyspace_refusing",
+                "1 for each reason why the keyspace refuses valid calls on this member. It has no series otherwise.",
+                List.of("keyspace", "reason"),
+                this::reasons);
+    }
+
+    private Map<List<String>, Double> reasons() {
+        Map<List<String>, Double> values = new HashMap<>();
+        readings().stream()
+                .limit(SHOWN_MAX)
+                .forEach(each ->
+                        each.reasons()
+                                .forEach(reason -> values.put(List.of(each.name(), reason), 1.0)));
+        return values;
     }
 
     /** Takes each series that names a keyspace, or one of its users, out of the member's page. */
@@ -140,14 +177,18 @@ public final class KeyspaceMetrics {
 
     private Map<String, Double> states() {
         Map<String, Double> counts = new HashMap<>();
-        List<Keyspace> all = keyspaces.catalog().keyspaces();
+        counts.put(Keyspace.MISSING, 0.0);
         for (State state : State.values()) {
-            counts.put(
-                    state.name().toLowerCase(Locale.ROOT),
-                    (double)
-                            all.stream()
-                                    .filter(each -> each.state() == state && !each.isExpired())
-                                    .count());
+            counts.put(state.name().toLowerCase(Locale.ROOT), 0.0);
+        }
+        for (Keyspace each : keyspaces.catalog().keyspaces()) {
+            if (!each.isExpired()) {
+                String state =
+                        each.isMissing()
+                                ? Keyspace.MISSING
+                                : each.state().name().toLowerCase(Locale.ROOT);
+                counts.merge(state, 1.0, Double::sum);
+            }
         }
         return counts;
     }
@@ -156,13 +197,22 @@ public final class KeyspaceMetrics {
         List<Reading> all = readings();
         double serving = count(all, _ -> true);
         return Map.of(
-                "serving", serving,
-                "down", all.size() - serving,
-                "leading", count(all, Store::isLeader),
-                "leaderless", count(all, store -> !store.hasLeader()),
-                "alarmed", count(all, Store::hasAlarm),
-                "near-quota", count(all, Store::isNearQuota),
-                "port-closed", (double) all.stream().filter(Reading::isPortClosed).count());
+                "serving",
+                serving,
+                "down",
+                all.size() - serving,
+                "leading",
+                count(all, Store::isLeader),
+                "leaderless",
+                count(all, store -> !store.hasLeader()),
+                "alarmed",
+                count(all, Store::hasAlarm),
+                "refusing",
+                (double) all.stream().filter(each -> !each.reasons().isEmpty()).count(),
+                "near-quota",
+                count(all, Store::isNearQuota),
+                "port-closed",
+                (double) all.stream().filter(Reading::isPortClosed).count());
     }
 
     private static double count(List<Reading> all, Predicate<Store> condition) {
@@ -212,10 +262,17 @@ public final class KeyspaceMetrics {
     }
 
     private Reading read(Keyspace keyspace) {
+        Store store = Store.of(keyspaces, keyspace.clusterId());
+        List<String> reasons = new ArrayList<>();
+        obstacles
+                .atEntrance(keyspace.clusterId(), keyspace.address())
+                .forEach(found -> reasons.add(found.reason()));
+        if (store == null) {
+            reasons.add(keyspace.isMissing() ? Keyspace.MISSING : "not-running");
+        } else {
+            store.obstacles().forEach(found -> reasons.add(found.reason()));
+        }
         return new Reading(
-                keyspace.name(),
-                connections.applyAsInt(keyspace.clusterId()),
-                isClosedPort.test(keyspace.address().port()),
-                Store.of(keyspaces, keyspace.clusterId()));
+                keyspace.name(), connections.applyAsInt(keyspace.clusterId()), reasons, store);
     }
 }

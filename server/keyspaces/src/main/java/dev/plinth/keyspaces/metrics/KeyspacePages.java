@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.metrics;
 
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.local.KeyspaceObstacles;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.http.HttpConnection;
@@ -13,6 +14,7 @@ import dev.plinth.server.shared.tls.RemoteIdentity;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.QueryStringDecoder;
+import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +31,7 @@ public final class KeyspacePages implements MetricsHttp.Screen {
     }
 
     private final LocalKeyspaces keyspaces;
+    private final KeyspaceObstacles obstacles;
     private final Predicate<String> isTenant;
     private final Endpoints endpoints;
 
@@ -36,7 +39,11 @@ public final class KeyspacePages implements MetricsHttp.Screen {
      * @param isTenant judges the common name of a certificate
      */
     public KeyspacePages(
-            LocalKeyspaces keyspaces, Predicate<String> isTenant, Endpoints endpoints) {
+            LocalKeyspaces keyspaces,
+            KeyspaceObstacles obstacles,
+            Predicate<String> isTenant,
+            Endpoints endpoints) {
+        this.obstacles = obstacles;
         this.keyspaces = keyspaces;
         this.isTenant = isTenant;
         this.endpoints = endpoints;
@@ -73,7 +80,14 @@ public final class KeyspacePages implements MetricsHttp.Screen {
         }
         Replica replica = keyspaces.replica(keyspace.clusterId());
         String trouble = "this keyspace does not run on this member";
-        if (replica != null && replica.end() == null) {
+        // The replica does not know what keeps its clients from reaching it.
+        List<KeyspaceObstacles.Found> outside =
+                route == HttpRoute.HEALTH || route == HttpRoute.READYZ
+                        ? obstacles.atEntrance(keyspace.clusterId(), keyspace.address())
+                        : List.of();
+        if (!outside.isEmpty()) {
+            trouble = outside.getFirst().text();
+        } else if (replica != null && replica.end() == null) {
             try {
                 return endpoints
                         .of(replica)

@@ -1,16 +1,21 @@
 package dev.plinth.keyspaces.metrics;
 
+import dev.plinth.keyspaces.local.KeyspaceObstacles;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.context.ServiceContext;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * An active keyspace on this member, at one moment.
  *
+ * @param reasons why its clients are refused here; empty if they are served
  * @param store null unless its replica serves clients
  */
-record Reading(String name, int connections, boolean isPortClosed, @Nullable Store store) {
+record Reading(String name, int connections, List<String> reasons, @Nullable Store store) {
     /** Lower than in the alert, so that the series exists by the time that it matters. */
     private static final double NEAR_QUOTA = 0.8;
 
@@ -18,6 +23,7 @@ record Reading(String name, int connections, boolean isPortClosed, @Nullable Sto
      * What a replica says about itself.
      *
      * @param quotaBytes not positive if there is no quota
+     * @param refusedCalls since its start, for lack of memory or by the quota of a prefix
      */
     record Store(
             boolean hasLeader,
@@ -25,7 +31,10 @@ record Reading(String name, int connections, boolean isPortClosed, @Nullable Sto
             boolean hasAlarm,
             long revision,
             long sizeBytes,
-            long quotaBytes) {
+            long quotaBytes,
+            long diskBytes,
+            long refusedCalls,
+            List<KeyspaceObstacles.Found> obstacles) {
         /** Null unless the replica serves clients. */
         static @Nullable Store of(LocalKeyspaces keyspaces, long clusterId) {
             Replica replica = keyspaces.replica(clusterId);
@@ -41,11 +50,22 @@ record Reading(String name, int connections, boolean isPortClosed, @Nullable Sto
                         !state.alarms().active().isEmpty(),
                         state.store().currentRevision(),
                         state.backend().get().sizeBytes(),
-                        state.quota().limitBytes());
+                        state.quota().limitBytes(),
+                        replica.services().memory().share().disk().usedBytes(),
+                        refusedCalls(replica.services()),
+                        KeyspaceObstacles.of(replica));
             } catch (RuntimeException _) {
                 // It has closed meanwhile, which must not fail the member's own metrics.
                 return null;
             }
+        }
+
+        private static long refusedCalls(ServiceContext services) {
+            long calls = services.state().store().quotas().refusals();
+            for (MemoryBudget.Use use : MemoryBudget.Use.values()) {
+                calls += services.memory().refusals(use);
+            }
+            return calls;
         }
 
         boolean isNearQuota() {
@@ -53,9 +73,13 @@ record Reading(String name, int connections, boolean isPortClosed, @Nullable Sto
         }
     }
 
+    boolean isPortClosed() {
+        return reasons.contains(KeyspaceObstacles.PORT_CLOSED);
+    }
+
     /** The more that an operator needs to see it, the lower. */
     int urgency() {
-        if (store == null || !store.hasLeader() || store.hasAlarm() || isPortClosed) {
+        if (store == null || !store.hasLeader() || !reasons.isEmpty()) {
             return 0;
         }
         return store.isNearQuota() ? 1 : 2;

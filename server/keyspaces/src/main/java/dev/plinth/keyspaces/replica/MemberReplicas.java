@@ -226,6 +226,9 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     @Override
     public Replica open(Keyspace keyspace, Runnable onChange) throws StartException {
         long clusterId = keyspace.clusterId();
+        if (shared.engines().lacksRoom(clusterId)) {
+            throw new StartException(RunningReplica.NO_ROOM);
+        }
         ReplicaLife life = new ReplicaLife(keyspace.name(), main, warnings, onChange);
         RunningParts parts = new RunningParts(life.log());
         take(keyspace);
@@ -312,7 +315,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                     ? "made this replica the only member of its group"
                                     : "this replica has no data, so it cannot go on without the other members");
         }
-        shared.engines().join(engine, parts);
+        shared.engines().join(engine, dir, parts);
         return new RunningReplica(shared, keyspace, around, engine, life, parts);
     }
 

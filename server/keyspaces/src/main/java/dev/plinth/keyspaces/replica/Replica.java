@@ -52,6 +52,11 @@ public interface Replica extends AutoCloseable {
         return opened().consensus().member().isLearner() && !services().state().servesAsLearner();
     }
 
+    /** Whether a read has found a damaged page, even one that stops no write. */
+    default boolean hasDamagedPage() {
+        return false;
+    }
+
     @Nullable End end();
 
     /** Follows new settings, such as the quota and the port in its client URLs. */

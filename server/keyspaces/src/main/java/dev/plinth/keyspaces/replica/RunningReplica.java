@@ -45,6 +45,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Gives a {@link MemberAssembly} the shared threads and links, and adds what only replicas do. */
 final class RunningReplica implements Replica {
+    static final String NO_ROOM =
+            "the disk is almost full, and other members still accept puts for this keyspace; free some space on it, or enlarge it";
+
     private static final long DAMAGE_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private final ReplicaLife life;
@@ -221,6 +224,7 @@ final class RunningReplica implements Replica {
                 TimeUnit.SECONDS.toNanos(1),
                 () -> opened.consensus().expire(clock.monotonicNanos()));
         timers.every(DAMAGE_CHECK_NANOS, this::checkDamage);
+        timers.every(DAMAGE_CHECK_NANOS, this::checkRoom);
         AgentRunner.Driver driver = agents.drive(timers, AgentRunner.Work.UPKEEP);
         timers.restWhenIdle(clusterId(), driver::wake);
         driver.start();
@@ -241,6 +245,21 @@ final class RunningReplica implements Replica {
             life.end(End.Kind.DAMAGED, stall != null ? stall : "a page of its database is damaged");
         } else {
             settings.wake();
+        }
+    }
+
+    /**
+     * A replica applies every entry, so only its end keeps it from filling the main store's disk.
+     */
+    private void checkRoom() {
+        long putBytes = services().measurements().recorder().operations().putBytes();
+        List<Long> voters = opened.membership().view().confState().voters();
+        if (services()
+                .memory()
+                .share()
+                .disk()
+                .mustStop(putBytes, isDispensable(id(), voters, this::isInContact))) {
+            life.end(End.Kind.FAILED, NO_ROOM);
         }
     }
 
@@ -309,6 +328,11 @@ final class RunningReplica implements Replica {
     @Override
     public DiskWatchdog watchdog() {
         return watchdog;
+    }
+
+    @Override
+    public boolean hasDamagedPage() {
+        return opened.pageDamage().pages() > 0;
     }
 
     @Override

@@ -389,6 +389,8 @@ class EntranceIT {
                         "plinth_keyspace_replicas{condition=\"down\"} 2\n",
                         "plinth_keyspace_replicas{condition=\"port-closed\"} 2\n",
                         "plinth_keyspace_up{keyspace=\"zoo\"} 0\n",
+                        "plinth_keyspace_refusing{keyspace=\"zoo\",reason=\"port-closed\"} 1\n",
+                        "plinth_keyspace_refusing{keyspace=\"zoo\",reason=\"not-running\"} 1\n",
                         "plinth_keyspace_has_leader{keyspace=\"k1000\"} 1\n");
         assertThat(text.lines().filter(line -> line.startsWith("plinth_keyspace_up{")))
                 .hasSize(KeyspaceMetrics.SHOWN_MAX);
@@ -400,6 +402,11 @@ class EntranceIT {
         assertThat(operator.get("/keyspaces/shop/readyz?verbose").text())
                 .contains("[+]non_learner");
         assertThat(operator.get("/keyspaces/zoo/metrics").status()).isEqualTo(503);
+        assertThat(operator.get("/keyspaces/zoo/health").text()).contains("is not open");
+        assertThat(operator.get("/readyz?verbose").text())
+                .contains("[+]keyspaces excluded")
+                .endsWith("ok\n");
+        assertThat(operator.get("/readyz/keyspaces").text()).contains("2 of 203 refuse calls");
         assertThat(operator.get("/keyspaces/none/metrics").status()).isEqualTo(404);
         assertThat(way(metricsPort, "", "shop").get("/metrics").status()).isEqualTo(403);
     }

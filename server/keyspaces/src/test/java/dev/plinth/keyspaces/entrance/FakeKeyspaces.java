@@ -77,6 +77,7 @@ final class FakeKeyspaces implements LocalKeyspaces {
                                     case "isAnnounced" -> true;
                                     case "refusesAsLearner" -> isLearner.getAsBoolean();
                                     case "end" -> null;
+                                    case "hasDamagedPage" -> false;
                                     case "services" -> services.get();
                                     case "addedCalls" -> Map.of();
                                     case "watchdog" -> (DiskWatchdog) () -> null;

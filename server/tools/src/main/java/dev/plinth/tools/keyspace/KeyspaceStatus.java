@@ -26,7 +26,9 @@ record KeyspaceStatus(
         /** Some member has proved that it serves. */
         DEGRADED,
         UNAVAILABLE,
-        CREATING
+        CREATING,
+        /** The main store was restored without it. */
+        MISSING
     }
 
     /**
@@ -58,11 +60,13 @@ record KeyspaceStatus(
             }
         }
         Health health =
-                keyspace.state() == Keyspace.State.CREATING
-                        ? Health.CREATING
-                        : reported.values().stream().noneMatch(ReplicaReport::isProved)
-                                ? Health.UNAVAILABLE
-                                : problems.isEmpty() ? Health.HEALTHY : Health.DEGRADED;
+                keyspace.isMissing()
+                        ? Health.MISSING
+                        : keyspace.state() == Keyspace.State.CREATING
+                                ? Health.CREATING
+                                : reported.values().stream().noneMatch(ReplicaReport::isProved)
+                                        ? Health.UNAVAILABLE
+                                        : problems.isEmpty() ? Health.HEALTHY : Health.DEGRADED;
         return new KeyspaceStatus(keyspace, health, List.copyOf(problems), members);
     }
 

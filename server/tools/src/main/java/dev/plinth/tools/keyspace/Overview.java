@@ -1,5 +1,7 @@
 package dev.plinth.tools.keyspace;
 
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
 import dev.plinth.keyspaces.admin.KeyspaceEntry;
 import dev.plinth.keyspaces.admin.Lookup;
 import dev.plinth.keyspaces.admin.MemberReport;
@@ -7,6 +9,7 @@ import dev.plinth.keyspaces.admin.MemberReport.Detail;
 import dev.plinth.keyspaces.admin.ReplicaReport;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.insight.Amounts;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.cli.ToolFailure;
@@ -27,7 +30,7 @@ record Overview(Invocation run, Members members, Layout layout) {
     private static final String NONE = "-";
     private static final int NAMES_MAX = 5;
 
-    private record Listing(List<KeyspaceEntry> keyspaces, Address main) {}
+    private record Listing(List<JsonObject> keyspaces, Address main) {}
 
     private record Statuses(List<KeyspaceStatus> keyspaces) {}
 
@@ -40,7 +43,12 @@ record Overview(Invocation run, Members members, Layout layout) {
                         .filter(entry -> !entry.isDeleted() || run.flags().isOn("deleted"))
                         .toList();
         if (layout == Layout.JSON) {
-            run.console().println(Layout.json(new Listing(shown, report.main())));
+            run.console()
+                    .println(
+                            Layout.json(
+                                    new Listing(
+                                            shown.stream().map(Overview::json).toList(),
+                                            report.main())));
             return;
         }
         List<List<String>> rows = new ArrayList<>();
@@ -51,7 +59,7 @@ record Overview(Invocation run, Members members, Layout layout) {
             String state =
                     entry.isDeleted()
                             ? "deleted, kept until " + entry.keptUntil()
-                            : word(entry.state());
+                            : entry.isMissing() ? Keyspace.MISSING : word(entry.state());
             rows.add(
                     row(
                             entry.name(),
@@ -61,6 +69,16 @@ record Overview(Invocation run, Members members, Layout layout) {
                             state));
         }
         draw(List.of("NAME", "ID", "PORT", "SERVER NAMES", "CLIENT NAMES", "QUOTA", "STATE"), rows);
+    }
+
+    /** A script that waits for the state ACTIVE must not take a missing keyspace for one. */
+    private static JsonObject json(KeyspaceEntry entry) {
+        JsonObject json = JsonParser.parseString(Layout.json(entry)).getAsJsonObject();
+        json.remove("isMissing");
+        if (entry.isMissing()) {
+            json.addProperty("state", Keyspace.MISSING.toUpperCase(Locale.ROOT));
+        }
+        return json;
     }
 
     private static List<String> row(

@@ -12,6 +12,7 @@ import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.call.OtherStores;
 import dev.plinth.server.clients.call.SlowCalls;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
@@ -109,6 +110,8 @@ public record MemberCore(
         ReceivedSnapshots received =
                 new ReceivedSnapshots(
                         around.disk(), dir.snap(), log, around.metrics(), around.clock());
+        MemoryShare share = engine.opener().share();
+        received.limitBy(share::disk);
         ApplyRecorder recorder =
                 new ApplyRecorder(
                         around.metrics(), clock, config.requests().warningApplyNanos(), log);
@@ -151,8 +154,20 @@ public record MemberCore(
                         new ClusterVersionMetric(around.metrics(), engine.membership()),
                         around,
                         removal);
+        LongSupplier logBytesMax = () -> share.disk().logBytesMax(quota.limitBytes());
+        if (engine.opener().options().wal().isElastic()
+                && engine.found().log() instanceof WalEntryLog files) {
+            files.wal().limitTo(logBytesMax);
+        }
         Consensus consensus =
-                consensus(engine, around, parts, hooks, new MemoryPlan(heapBytes), random);
+                consensus(
+                        engine,
+                        around,
+                        parts,
+                        hooks,
+                        new MemoryPlan(heapBytes),
+                        logBytesMax,
+                        random);
         if (config.raft().catchesUpFromDisk()) {
             consensus.catchUpFrom(
                     new TieredStorage.Files(
@@ -224,7 +239,8 @@ public record MemberCore(
                         auth,
                         quota,
                         stored,
-                        config.steward().isReplica()),
+                        config.steward().isReplica(),
+                        new OtherStores()),
                 cluster,
                 threads,
                 new ServiceLimits(
@@ -298,6 +314,7 @@ public record MemberCore(
             Consensus.Parts parts,
             MemberHooks hooks,
             MemoryPlan plan,
+            LongSupplier fileBytesMax,
             RandomGenerator random)
             throws StartException {
         ServerConfig config = around.config();
@@ -327,6 +344,7 @@ public record MemberCore(
                                     raft.catchUpEntries(),
                                     catchUpBytes(raft, logBytes),
                                     spareBytes(raft, logBytes, engine),
+                                    fileBytesMax,
                                     raft.snapshotCount()
                                             <= engine.opener().options().exactSnapshotCountMax())),
                     new Consensus.Recovered(

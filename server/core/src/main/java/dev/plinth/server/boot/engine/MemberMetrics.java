@@ -5,6 +5,8 @@ import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.ShortcutStatus;
+import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.EntryLog;
 import dev.plinth.server.replication.member.LocalMember;
@@ -16,6 +18,7 @@ import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.walio.WriteAheadLog;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
@@ -220,6 +223,22 @@ public final class MemberMetrics {
 
     private static double flag(boolean value) {
         return value ? 1 : 0;
+    }
+
+    /** Adds why the store refuses calls. */
+    public void obstacles(MemberState state) {
+        metrics.gauges(
+                "plinth_server_refusing",
+                "1 for each state in which this store refuses valid calls on this member, otherwise 0.",
+                "reason",
+                () -> {
+                    List<Obstacle> present = Obstacle.of(state);
+                    Map<String, Double> values = new LinkedHashMap<>();
+                    for (Obstacle each : Obstacle.values()) {
+                        values.put(each.label(), flag(present.contains(each)));
+                    }
+                    return values;
+                });
     }
 
     /** Adds whether this member is a replica. */

@@ -21,6 +21,8 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
@@ -55,6 +57,7 @@ final class MaintenanceService {
     private static final String TRANSFER_TOOK_TOO_LONG =
             "etcdserver: request timed out, leader transfer took too long";
 
+    private final MemberState state;
     private final LocalMember member;
     private final KeyValueStore store;
     private final Supplier<Backend> backend;
@@ -77,6 +80,7 @@ final class MaintenanceService {
     MaintenanceService(
             ServiceContext context, Proposer proposer, Callers callers, ServingState serving) {
         this.serving = serving;
+        this.state = context.state();
         this.tenant = context.state().memory().tenant();
         this.reads = context.threads().reads();
         this.clock = context.measurements().clock();
@@ -179,6 +183,10 @@ final class MaintenanceService {
         for (AlarmMember alarm : alarms.active()) {
             response.addErrors(text(alarm));
         }
+        for (Obstacle shortage : Obstacle.shortagesOf(state)) {
+            response.addErrors(Obstacle.ERROR_PREFIX + shortage.text());
+        }
+        state.others().addTo(response);
         call.respond(store.currentRevision(), ResponseBody.of(response.build()));
     }
 

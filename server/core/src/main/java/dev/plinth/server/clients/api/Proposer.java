@@ -38,6 +38,9 @@ final class Proposer {
     /** Memory that a proposal needs in addition to its entry. */
     private static final int PROPOSAL_BYTES = 512;
 
+    /** Enough for the deletes and compactions that make room on a disk. */
+    private static final int SMALL_ENTRY_BYTES = 64 << 10;
+
     private final LocalMember member;
     private final int requestBytesMax;
     private final MemoryBudget memory;
@@ -116,6 +119,10 @@ final class Proposer {
     void charge(byte[] entry, int length) throws RefusedException {
         if (length > requestBytesMax) {
             throw RefusedException.of(EtcdError.REQUEST_TOO_LARGE);
+        }
+        // Every entry takes room in the log, also one that puts nothing.
+        if (length > SMALL_ENTRY_BYTES && !memory.share().disk().mayGrow()) {
+            throw RefusedException.of(EtcdError.NO_SPACE);
         }
         memory.chargeWrite(entry.length + PROPOSAL_BYTES);
     }

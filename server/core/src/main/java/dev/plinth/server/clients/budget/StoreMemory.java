@@ -184,7 +184,7 @@ public final class StoreMemory {
         if (tenant != null) {
             tenant.checkPut();
         }
-        if (!share.mayGrowOnDisk()) {
+        if (isDiskShort()) {
             throw RefusedException.of(EtcdError.NO_SPACE);
         }
         if (mustCompact()) {
@@ -200,29 +200,46 @@ public final class StoreMemory {
         if (tenant != null && hasPut(txn, _ -> true)) {
             tenant.checkPut();
         }
-        if (!share.mayGrowOnDisk() && hasPut(txn, _ -> true)) {
+        if (isDiskShort() && hasPut(txn, _ -> true)) {
             throw RefusedException.of(EtcdError.NO_SPACE);
         }
         if (mustCompact() && hasPut(txn, _ -> true)) {
             throw index.refusal();
         }
-        if (leases.isFull() && hasPut(txn, put -> put.getLease() != 0)) {
+        if (areLeasesFull() && hasPut(txn, put -> put.getLease() != 0)) {
             throw leases.refusal();
         }
     }
 
     /** Refuses a new lease if the leases are full. */
     public void checkGrant() throws RefusedException {
-        if (leases.isFull()) {
+        if (areLeasesFull()) {
             throw leases.refusal();
         }
     }
 
+    /** Whether puts are refused because other stores need the rest of the disk. */
+    public boolean isDiskShort() {
+        return !share.disk().mayGrow();
+    }
+
+    /** Whether the store is behind a leader's snapshot for which the disk has no room. */
+    public boolean lacksSnapshot(long appliedIndex) {
+        return share.disk().lacksSnapshot(appliedIndex);
+    }
+
+    /** Whether new leases, and puts with a lease, are refused. */
+    public boolean areLeasesFull() {
+        return leases.isFull();
+    }
+
     /**
-     * A compaction keeps the keys that were deleted in its own revision. If that is the current
+     * Whether puts are refused because the index is full.
+     *
+     * <p>A compaction keeps the keys that were deleted in its own revision. If that is the current
      * one, only a further write lets the next compaction remove them. So that write is allowed.
      */
-    private boolean mustCompact() {
+    public boolean mustCompact() {
         return index.isFull() && store.compactRevision() < store.currentRevision();
     }
 

@@ -95,12 +95,26 @@ public final class TenantMemory {
     }
 
     private void checkSettings(long moreBytes) throws RefusedException {
-        long used = settings.usedBytes();
-        long limit = Math.min(settings.limitBytes(), settings.totalBytes() / SETTINGS_PARTS);
-        if (used + moreBytes > limit) {
+        if (lacksSettings(moreBytes)) {
             throw refusal(
-                    "users, roles, alarms and prefix quotas", used, limit, "delete some of them");
+                    "users, roles, alarms and prefix quotas",
+                    settings.usedBytes(),
+                    settingBytesMax(),
+                    "delete some of them");
         }
+    }
+
+    private boolean lacksSettings(long moreBytes) {
+        return settings.usedBytes() + moreBytes > settingBytesMax();
+    }
+
+    private long settingBytesMax() {
+        return Math.min(settings.limitBytes(), settings.totalBytes() / SETTINGS_PARTS);
+    }
+
+    /** Whether even one more alarm, which is about the size of a user, would be refused. */
+    public boolean areSettingsFull() {
+        return lacksSettings(ALARM_BYTES);
     }
 
     /** Any put may define a quota of a prefix. Most are not decoded, so their keys are unknown. */
@@ -111,13 +125,30 @@ public final class TenantMemory {
     }
 
     public void checkLogin() throws RefusedException {
-        tokens.refresh();
-        long used = tokens.usedBytes();
-        long limit = tokens.limitBytes();
-        if (used >= limit) {
+        if (areTokensFull()) {
             tokens.fellShort();
-            throw refusal("tokens", used, limit, "reuse them, and let the others expire");
+            throw refusal(
+                    "tokens",
+                    tokens.usedBytes(),
+                    tokens.limitBytes(),
+                    "reuse them, and let the others expire");
         }
+    }
+
+    /** Whether logins are refused. */
+    public boolean areTokensFull() {
+        tokens.refresh();
+        return tokens.usedBytes() >= tokens.limitBytes();
+    }
+
+    /** Whether {@link #chargeCall} would refuse a call of this size that keeps no lease alive. */
+    public boolean areCallsFull(long bytes) {
+        return callBytes.get() + bytes > callBytesMax(/* isVital= */ false);
+    }
+
+    private long callBytesMax(boolean isVital) {
+        long all = calls.limitBytes();
+        return isVital ? all : all - all / VITAL_PARTS;
     }
 
     /**
@@ -126,8 +157,7 @@ public final class TenantMemory {
      * @param isVital whether it keeps leases alive
      */
     public void chargeCall(long bytes, boolean isVital) throws RefusedException {
-        long all = calls.limitBytes();
-        long limit = isVital ? all : all - all / VITAL_PARTS;
+        long limit = callBytesMax(isVital);
         long used = callBytes.getAndAdd(bytes);
         if (used + bytes > limit) {
             releaseCall(bytes);

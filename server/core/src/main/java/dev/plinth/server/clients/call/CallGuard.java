@@ -55,7 +55,7 @@ public final class CallGuard {
         if (member.clusterVersion() == null) {
             throw RefusedException.of(EtcdError.NOT_CAPABLE);
         }
-        if (!allowedOnLearner && !servesAsLearner && member.isLearner()) {
+        if (!allowedOnLearner && refusesAsLearner(member, servesAsLearner)) {
             throw RefusedException.of(EtcdError.NOT_SUPPORTED_FOR_LEARNER);
         }
         String version = headers.get("client-api-version");
@@ -65,6 +65,10 @@ public final class CallGuard {
         if (wantsLeader(headers) && !member.expectsLeader()) {
             throw RefusedException.of(EtcdError.NO_LEADER);
         }
+    }
+
+    static boolean refusesAsLearner(LocalMember member, boolean servesAsLearner) {
+        return !servesAsLearner && member.isLearner();
     }
 
     public static boolean wantsLeader(Headers headers) {

@@ -21,6 +21,9 @@ import org.jspecify.annotations.Nullable;
 public final class ChargedCall implements Call.Listener {
     private static final long CALL_BYTES = 6 << 10;
 
+    /** What a put takes, with its headers. */
+    static final long USUAL_BYTES = CALL_BYTES + 512;
+
     /** A contender also has a thread, and calls of its own. */
     private static final long CONTENDER_BYTES = 24 << 10;
 

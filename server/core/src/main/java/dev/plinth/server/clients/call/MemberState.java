@@ -19,6 +19,7 @@ import java.util.function.Supplier;
  * @param quota limit for the size of the database
  * @param memory limits for the key index and the leases
  * @param servesAsLearner whether it is a replica: it serves all calls even without a vote
+ * @param others the keyspaces beside it
  */
 public record MemberState(
         LocalMember member,
@@ -28,7 +29,8 @@ public record MemberState(
         AuthStore auth,
         BackendQuota quota,
         StoreMemory memory,
-        boolean servesAsLearner) {
+        boolean servesAsLearner,
+        OtherStores others) {
     public Lessor lessor() {
         return store.lessor();
     }

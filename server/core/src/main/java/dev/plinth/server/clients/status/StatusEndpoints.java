@@ -9,6 +9,7 @@ import dev.plinth.mvcc.RangeQuery.SortOrder;
 import dev.plinth.mvcc.RangeQuery.SortTarget;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.http.GzipBody;
 import dev.plinth.server.clients.http.HttpConnection;
@@ -34,6 +35,7 @@ import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The fixed paths: health, liveness, readiness, version, metrics. Nothing here blocks. */
@@ -49,6 +51,15 @@ public final class StatusEndpoints {
      * lose a voter.
      */
     private static final String DISK_STALL = "disk_stall";
+
+    /**
+     * Like {@link #KEYSPACES}, it only runs if its path is requested. A member that is not ready
+     * gets no clients, who could then neither read nor make room.
+     */
+    private static final String ROOM = "room";
+
+    /** One tenant's trouble must not take the member away from all others. */
+    private static final String KEYSPACES = "keyspaces";
 
     private static final List<String> READY_CHECKS =
             List.of("data_corruption", "serializable_read", "linearizable_read", "non_learner");
@@ -157,6 +168,13 @@ public final class StatusEndpoints {
             unhealthy(response, "RAFT NO LEADER");
             return;
         }
+        // Liveness probes ask with these parameters, and a restart makes no room.
+        String shortage =
+                serializable || excluded.contains(AlarmType.NOSPACE.name()) ? null : shortage();
+        if (shortage != null) {
+            unhealthy(response, "NO ROOM: " + shortage);
+            return;
+        }
         probe(
                 serializable,
                 failure -> {
@@ -186,6 +204,23 @@ public final class StatusEndpoints {
                 "status-code",
                 HttpResponseStatus.SERVICE_UNAVAILABLE.code());
         HttpConnection.refuse(response, HttpResponseStatus.SERVICE_UNAVAILABLE, output + "\n");
+    }
+
+    private @Nullable String shortage() {
+        List<Obstacle> all = Obstacle.shortagesOf(state);
+        return all.isEmpty()
+                ? null
+                : all.stream().map(Obstacle::text).collect(Collectors.joining("; "));
+    }
+
+    private @Nullable String keyspaceTrouble() {
+        int troubled = state.others().troubled();
+        return troubled == 0
+                ? null
+                : troubled
+                        + " of "
+                        + state.others().count()
+                        + " refuse calls on this member; see plinth ctl keyspace status";
     }
 
     /** Passes null if a read succeeds, otherwise the error. */
@@ -269,6 +304,9 @@ public final class StatusEndpoints {
         if (path.equals(LIVEZ + "/" + DISK_STALL)) {
             return List.of(DISK_STALL);
         }
+        if (path.equals(READYZ + "/" + ROOM) || path.equals(READYZ + "/" + KEYSPACES)) {
+            return List.of(name);
+        }
         return rest.startsWith("/") && all.contains(name) ? List.of(name) : null;
     }
 
@@ -295,6 +333,9 @@ public final class StatusEndpoints {
         }
         boolean verbose = parameters.containsKey("verbose");
         Report report = new Report(path, wanted, verbose, response);
+        if (!isNamed && state.others().count() > 0) {
+            report.note("[+]" + KEYSPACES + " excluded: see " + READYZ + "/" + KEYSPACES + "\n");
+        }
         if (wanted.isEmpty()) {
             report.send();
         }
@@ -318,6 +359,12 @@ public final class StatusEndpoints {
                                     ? "alarm activated: CORRUPT"
                                     : null);
             case DISK_STALL -> result.accept(watchdog.complaint());
+            case ROOM ->
+                    result.accept(
+                            state.alarms().isActive(AlarmType.NOSPACE)
+                                    ? "alarm activated: NOSPACE"
+                                    : shortage());
+            case KEYSPACES -> result.accept(keyspaceTrouble());
             case "non_learner" ->
                     result.accept(servesAllCalls() ? null : "not supported for learner");
             default -> throw new IllegalStateException(check);
@@ -344,6 +391,12 @@ public final class StatusEndpoints {
             this.missing = new AtomicInteger(checks.size());
             this.verbose = verbose;
             this.response = response;
+        }
+
+        void note(String line) {
+            synchronized (lines) {
+                lines.add(line);
+            }
         }
 
         void add(String check, @Nullable String failure) {

@@ -124,6 +124,7 @@ public final class ApplyLoop implements Agent {
     private final IntSupplier turn = this::applyQueued;
     private final IntSupplier guestTurn = this::applySmall;
     private ClusterView lastView;
+    private long appliedBytes;
     private volatile long appliedTerm;
     private volatile boolean isStalled;
     private volatile boolean isSnapshotWaiting;
@@ -240,6 +241,11 @@ public final class ApplyLoop implements Agent {
     /** Whether the cluster is being downgraded. Only for the apply loop. */
     boolean isDowngrading() {
         return lastView.downgradeTarget() != null;
+    }
+
+    /** The size of all entries applied since the start. Only for the apply loop. */
+    long appliedBytes() {
+        return appliedBytes;
     }
 
     /** Makes everything applied so far durable. Only for the apply loop. */
@@ -429,6 +435,7 @@ public final class ApplyLoop implements Agent {
                             index,
                             backend.consistentIndex()));
         }
+        appliedBytes += entry.dataLength();
         backend.beginEntry(index, entry.term());
         boolean isApplied = false;
         try {

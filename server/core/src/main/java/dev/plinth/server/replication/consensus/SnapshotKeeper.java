@@ -61,6 +61,9 @@ public final class SnapshotKeeper {
      */
     private static final int SLACK_SHARE = 8;
 
+    /** A snapshot follows each such part of {@link Settings#fileBytesMax}. */
+    private static final int FILE_PARTS = 4;
+
     /** Writes snapshot files durably. */
     public interface SnapshotFiles {
         /** Writes a snapshot's file, whose name consists of the term and index. */
@@ -80,6 +83,7 @@ public final class SnapshotKeeper {
      *     {@value #SLACK_SHARE}th
      * @param spareBytes how much of them to keep although no follower is known to lack them. A
      *     member needs those if it becomes the leader, unless it can send them from its files
+     * @param fileBytesMax how much the files of the log may take
      * @param isExact whether a snapshot follows as soon as it is due
      */
     public record Settings(
@@ -88,6 +92,7 @@ public final class SnapshotKeeper {
             long catchUpEntries,
             LongSupplier catchUpBytes,
             LongSupplier spareBytes,
+            LongSupplier fileBytesMax,
             boolean isExact) {}
 
     private final Settings settings;
@@ -107,6 +112,9 @@ public final class SnapshotKeeper {
     private long restoredAt;
     private long packedAt;
     private boolean isLowered;
+
+    /** What had been applied when the last snapshot was forced. */
+    private long forcedAtBytes;
 
     /** Size of the log in memory after the last time that its tail was cut. */
     private long tailCutBytes;
@@ -201,10 +209,16 @@ public final class SnapshotKeeper {
      * Takes a snapshot that cannot wait for a checkpoint. Call this after the entries of a turn.
      */
     void saveIfUrgent(long appliedIndex) {
+        // The apply loop waits for the checkpoint, so writers cannot outrun the release of files.
+        boolean isLogLarge =
+                apply.appliedBytes() - forcedAtBytes
+                        > settings.fileBytesMax().getAsLong() / FILE_PARTS;
         if (isLowered
+                || isLogLarge
                 || (settings.isExact()
                         && appliedIndex - order.newestIndex() > settings.snapshotCount())) {
             isLowered = false;
+            forcedAtBytes = apply.appliedBytes();
             leastIndex = appliedIndex;
             apply.checkpoint();
         }

@@ -3,7 +3,6 @@ package dev.plinth.server.shared.memory;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** One store's allowances for the parts of the {@link MemoryPlan}. Any thread. */
@@ -33,7 +32,7 @@ public final class MemoryShare {
     }
 
     private final Map<Kind, Allowance> allowances = new EnumMap<>(Kind.class);
-    private volatile BooleanSupplier mayGrow = () -> true;
+    private volatile DiskShare disk = DiskShare.UNLIMITED;
     private volatile Overdrafts.@Nullable Account overdrafts;
 
     public MemoryShare() {
@@ -61,13 +60,11 @@ public final class MemoryShare {
         return overdrafts;
     }
 
-    /** Sets what decides {@link #mayGrowOnDisk}. It is asked for each put. */
-    public void limitDisk(BooleanSupplier hasRoom) {
-        mayGrow = hasRoom;
+    public void limitDisk(DiskShare share) {
+        disk = share;
     }
 
-    /** False if other stores need the rest of the disk. */
-    public boolean mayGrowOnDisk() {
-        return mayGrow.getAsBoolean();
+    public DiskShare disk() {
+        return disk;
     }
 }

@@ -46,6 +46,11 @@ public final class BackendQuota {
         return limit < 0 || chargeBytes == 0 || sizeBytes.getAsLong() + chargeBytes < limit;
     }
 
+    /** Whether not even the smallest put is allowed. */
+    public boolean isFull() {
+        return !admits(charge(1, 0));
+    }
+
     public static long charge(PutRequest request) {
         return charge(request.getKey().size(), request.getValue().size());
     }

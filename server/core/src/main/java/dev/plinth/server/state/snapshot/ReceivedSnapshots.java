@@ -13,6 +13,7 @@ import dev.plinth.raft.Bytes;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.shared.memory.DiskShare;
 import dev.plinth.server.shared.observe.Buckets;
 import dev.plinth.server.shared.observe.ByteSizes;
 import dev.plinth.server.shared.observe.Histogram;
@@ -34,6 +35,7 @@ import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -66,6 +68,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
     private final Histogram syncSeconds;
     private final Histogram totalSeconds;
     private final AtomicLong received = new AtomicLong();
+    private volatile Supplier<DiskShare> share = () -> DiskShare.UNLIMITED;
 
     public ReceivedSnapshots(Disk disk, Path folder, Log log, Metrics metrics, Clock clock) {
         this.disk = disk;
@@ -82,6 +85,11 @@ public final class ReceivedSnapshots implements SnapshotSink {
                         "etcd_snap_db_save_total_duration_seconds",
                         "The total latency distributions of v3 snapshot save",
                         Buckets.doubling(0.1, 10));
+    }
+
+    /** Lets a transfer fail rather than take the room that other stores need. */
+    public void limitBy(Supplier<DiskShare> newShare) {
+        share = newShare;
     }
 
     public Path path(long index) {
@@ -125,6 +133,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
                 "path",
                 temporary.toString());
         return new Incoming(
+                snapshot.index(),
                 temporary,
                 disk.open(
                         temporary,
@@ -136,6 +145,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
     }
 
     private final class Incoming implements IncomingDatabase {
+        private final long announcedIndex;
         private final Path temporary;
         private final DiskFile file;
         private final ByteBuffer block =
@@ -145,7 +155,8 @@ public final class ReceivedSnapshots implements SnapshotSink {
         private long writebackStarted;
         private long writebackEnded;
 
-        Incoming(Path temporary, DiskFile file) {
+        Incoming(long announcedIndex, Path temporary, DiskFile file) {
+            this.announcedIndex = announcedIndex;
             this.temporary = temporary;
             this.file = file;
         }
@@ -163,6 +174,10 @@ public final class ReceivedSnapshots implements SnapshotSink {
         }
 
         private void flush() throws IOException {
+            if (!share.get().mayReceive(announcedIndex, length)) {
+                throw new IOException(
+                        temporary + ": the rest of the disk is kept for the other stores");
+            }
             block.flip();
             if (block.hasRemaining()) {
                 file.pwrite(MemorySegment.ofBuffer(block), length);

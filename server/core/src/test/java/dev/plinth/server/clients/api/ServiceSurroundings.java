@@ -29,6 +29,7 @@ import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.call.OtherStores;
 import dev.plinth.server.clients.call.SlowCalls;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
@@ -137,7 +138,8 @@ public final class ServiceSurroundings implements AutoCloseable {
                         auth,
                         new BackendQuota(-1, () -> 0),
                         StoreMemory.unbounded(store),
-                        /* servesAsLearner= */ false);
+                        /* servesAsLearner= */ false,
+                        new OtherStores());
         callers = new Callers(state, 1, threads, QuietLog.create());
         context =
                 new ServiceContext(

@@ -193,6 +193,7 @@ public final class OneMember implements AutoCloseable {
                                             5,
                                             () -> CATCH_UP_BYTES,
                                             () -> SPARE_BYTES,
+                                            () -> Long.MAX_VALUE,
                                             /* isExact= */ false)),
                             new Consensus.Recovered(
                                     0, 0, log.durableState(), log.durableEntries(), peers),

@@ -48,6 +48,17 @@ public final class FileTarget implements Target {
     public record Reserve(List<Path> folders, long bytes) {
         /** For programs that only read. */
         public static final Reserve NONE = new Reserve(List.of(), 0);
+
+        /** With less free space than this, keyspaces begin to refuse puts. */
+        private static final long KEYSPACES_BYTES = 2L << 30;
+
+        /** What only the backup of the main store may use. */
+        private static final long MAIN_BYTES = 512L << 20;
+
+        /** A tenant's backup must stop neither the other keyspaces nor the main store's backup. */
+        Reserve forKeyspace() {
+            return new Reserve(folders, Math.max(bytes, KEYSPACES_BYTES) + MAIN_BYTES);
+        }
     }
 
     private final Path root;
@@ -61,7 +72,7 @@ public final class FileTarget implements Target {
 
     @Override
     public Target within(String folder) {
-        return new FileTarget(root.resolve(folder), reserve);
+        return new FileTarget(root.resolve(folder), reserve.forKeyspace());
     }
 
     @Override

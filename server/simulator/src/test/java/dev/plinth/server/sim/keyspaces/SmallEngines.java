@@ -8,6 +8,7 @@ import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.memory.MemoryShare;
+import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.walio.WritePath;
 import java.util.List;
@@ -68,8 +69,13 @@ final class SmallEngines implements ReplicaEngines {
     }
 
     @Override
-    public void join(Engine engine, RunningParts parts) {
-        real.join(engine, parts);
+    public boolean lacksRoom(long clusterId) {
+        return real.lacksRoom(clusterId);
+    }
+
+    @Override
+    public void join(Engine engine, DataDir dir, RunningParts parts) {
+        real.join(engine, dir, parts);
         process.world
                 .tenant(engine.membership().clusterId())
                 .slot(process.machine)

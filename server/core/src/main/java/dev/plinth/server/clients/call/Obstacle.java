@@ -1,0 +1,119 @@
+package dev.plinth.server.clients.call;
+
+import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.server.clients.budget.StoreMemory;
+import dev.plinth.server.clients.budget.TenantMemory;
+import dev.plinth.server.replication.member.LocalMember;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Stream;
+
+/**
+ * The states in which a store refuses valid calls on this member, whoever makes them. Each asks the
+ * method that also decides the refusal, and the probes, the metrics, the status and the doctor all
+ * ask here. A new limit must be listed, or they will call the store healthy.
+ *
+ * <p>The texts name no key, user or path, because the probes need no login. Any thread.
+ */
+public enum Obstacle {
+    NO_VERSION,
+    NO_LEADER,
+    LEARNER,
+    DAMAGE,
+    ALARM_NOSPACE,
+    ALARM_CORRUPT,
+    QUOTA(
+            "the database has reached its quota, so puts are refused",
+            "Delete keys, compact and defragment, or raise the quota."),
+    DISK(
+            "the disk is nearly full, so puts are refused",
+            "Free some space on it, or enlarge it. Deletes, compactions and defragmentations still work."),
+    SNAPSHOT(
+            "the disk has no room for the leader's snapshot, so this member cannot catch up",
+            "Free as much space as the database takes, or enlarge the disk."),
+    INDEX(
+            "the key index has used up its memory, so puts are refused",
+            "Delete keys and compact, or give the member more memory."),
+    LEASES(
+            "the leases have used up their memory, so new leases and puts with a lease are refused",
+            "Revoke leases, or give the member more memory."),
+    SETTINGS(
+            "users, roles, alarms and prefix quotas have used up their memory, so more are refused",
+            "Delete some of them, or give the member more memory."),
+    TOKENS(
+            "the tokens have used up their memory, so logins are refused",
+            "Reuse tokens and let the others expire, or give the member more memory."),
+    CALLS(
+            "the open calls have used up their memory, so new calls are refused",
+            "Close some streams, or give the member more memory.");
+
+    /** Begins what a status says about a shortage. */
+    public static final String ERROR_PREFIX = "etcdserver: plinth: refusing calls: ";
+
+    private final String text;
+    private final String remedy;
+
+    /** For a state that the tools describe in etcd's words. */
+    Obstacle() {
+        this("", "");
+    }
+
+    Obstacle(String text, String remedy) {
+        this.text = text;
+        this.remedy = remedy;
+    }
+
+    /** Those that a store has now. This changes and counts nothing. */
+    public static List<Obstacle> of(MemberState state) {
+        return Stream.of(values()).filter(each -> each.holds(state)).toList();
+    }
+
+    /** The same for those that are a {@linkplain #isShortage shortage}. */
+    public static List<Obstacle> shortagesOf(MemberState state) {
+        return of(state).stream().filter(Obstacle::isShortage).toList();
+    }
+
+    private boolean holds(MemberState state) {
+        LocalMember member = state.member();
+        StoreMemory memory = state.memory();
+        TenantMemory tenant = memory.tenant();
+        return switch (this) {
+            case NO_VERSION -> member.clusterVersion() == null;
+            case NO_LEADER -> !member.expectsLeader();
+            case LEARNER -> CallGuard.refusesAsLearner(member, state.servesAsLearner());
+            case DAMAGE -> member.damage() != null;
+            case ALARM_NOSPACE -> state.alarms().isActive(AlarmType.NOSPACE);
+            case ALARM_CORRUPT -> state.alarms().isActive(AlarmType.CORRUPT);
+            // The next put raises the alarm, which then says the same.
+            case QUOTA -> state.quota().isFull() && !ALARM_NOSPACE.holds(state);
+            case DISK -> memory.isDiskShort();
+            case SNAPSHOT -> memory.lacksSnapshot(member.appliedIndex());
+            case INDEX -> memory.mustCompact();
+            case LEASES -> memory.areLeasesFull();
+            case SETTINGS -> tenant != null && tenant.areSettingsFull();
+            case TOKENS -> tenant != null && tenant.areTokensFull();
+            case CALLS -> tenant != null && tenant.areCallsFull(ChargedCall.USUAL_BYTES);
+        };
+    }
+
+    /**
+     * Whether it is a lack of space or memory that raises no alarm. Only those have a text and a
+     * remedy. Clients must still reach such a store to make room, and a restart does not help.
+     */
+    public boolean isShortage() {
+        return !text.isEmpty();
+    }
+
+    /** Its name in the metrics, such as {@code no-leader}. */
+    public String label() {
+        return name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+
+    public String text() {
+        return text;
+    }
+
+    public String remedy() {
+        return remedy;
+    }
+}

@@ -1,0 +1,135 @@
+package dev.plinth.keyspaces.replica;
+
+import static dev.plinth.keyspaces.replica.SmallDisk.MIB;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.Compare;
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.memory.FolderSize;
+import dev.plinth.keyspaces.replica.TestHost.Watched;
+import dev.plinth.server.shared.memory.DiskShare;
+import io.grpc.Status;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** What a tenant can take of the disk besides its database. */
+class DiskChargeTest extends OnSmallDisks {
+    /** It deletes a key if that has a value which it has not, and so only fills the log. */
+    private static final TxnRequest IDLE_TXN =
+            TxnRequest.newBuilder()
+                    .addCompare(
+                            Compare.newBuilder()
+                                    .setKey(ByteString.copyFromUtf8("k"))
+                                    .setTarget(Compare.CompareTarget.VALUE)
+                                    .setValue(ByteString.copyFrom(new byte[500_000])))
+                    .addSuccess(
+                            RequestOp.newBuilder()
+                                    .setRequestDeleteRange(
+                                            DeleteRangeRequest.newBuilder()
+                                                    .setKey(ByteString.copyFromUtf8("k"))))
+                    .build();
+
+    private static DiskShare share(Watched store) {
+        return store.replica().services().memory().share().disk();
+    }
+
+    /** Writes 60 MB to the log, and returns the most that its files have taken. */
+    private long flood(Watched store) throws InterruptedException {
+        TenantClient client = new TenantClient(store.replica());
+        long most = 0;
+        for (int i = 0; i < 120; i++) {
+            succeed(client, KVGrpc.getTxnMethod(), IDLE_TXN);
+            most =
+                    Math.max(
+                            most,
+                            FolderSize.of(disk, store.replica().opened().around().dir().wal()));
+        }
+        return most;
+    }
+
+    @Test
+    void logStaysWithinHalfTheQuota_andARestartFindsAllWrites() throws Exception {
+        Watched store = found(1, 32 * MIB);
+        store.put("first", "v");
+        assertThat(flood(store)).isLessThan(16 * MIB);
+        store.put("last", "v");
+        store.replica().close();
+        assertThat(host.open(TestHost.keyspace("k1", 1, 0, 32 * MIB)).announced().revision())
+                .isEqualTo(3);
+    }
+
+    @Test
+    void logOfALargeQuotaStaysOutOfTheReserve() throws Exception {
+        Watched store = found(1, 0);
+        leaveFree(140);
+        assertThat(flood(store)).isLessThan(16 * MIB);
+    }
+
+    @Test
+    void logMakesAKeyspaceLarge_whichMayThenOnlyDelete() throws Exception {
+        Watched greedy = found(1, 0);
+        TenantClient client = new TenantClient(greedy.replica());
+        Watched modest = found(2, 0);
+        modest.put("k", "v".repeat(1 << 20));
+        modest.replica().opened().backend().get().forceCommit();
+        for (int i = 0; i < 20; i++) {
+            succeed(client, KVGrpc.getTxnMethod(), IDLE_TXN);
+        }
+        List.of(greedy, modest).forEach(each -> share(each).measure());
+        assertThat(share(greedy).usedBytes()).isGreaterThan(9 * MIB);
+        leaveFree(80);
+        assertThat(put(new TenantClient(modest.replica()), "k", 1)).matches(Status::isOk);
+        assertThat(client.call(KVGrpc.getTxnMethod(), IDLE_TXN))
+                .asString()
+                .contains("space exceeded");
+        succeed(
+                client,
+                KVGrpc.getDeleteRangeMethod(),
+                IDLE_TXN.getSuccess(0).getRequestDeleteRange());
+    }
+
+    @Test
+    void replicaStopsBeforePutsOfOthersFillItsDisk_andReturnsWhenThereIsRoom() throws Exception {
+        Keyspace shop = TestHost.keyspace("k1", 1, 0, 0);
+        Watched leader = found(1, 0);
+        var _ = join(host(new SmallDisk(folder.resolve("b")), "b"), shop, 2, leader);
+        SmallDisk tight = new SmallDisk(folder.resolve("c"));
+        TestHost third = host(tight, "c");
+        Watched follower = join(third, shop, 3, leader);
+        tight.leaveFree(20);
+        passTime();
+        TenantClient client = new TenantClient(leader.replica());
+        for (int i = 0; i < 10; i++) {
+            assertThat(put(client, "k" + i, MIB)).matches(Status::isOk);
+        }
+        assertThat(follower.await(replica -> replica.end() != null).replica().end())
+                .extracting(Replica.End::reason)
+                .isEqualTo(RunningReplica.NO_ROOM);
+        follower.replica().close();
+        assertThatThrownBy(() -> third.open(shop)).hasMessage(RunningReplica.NO_ROOM);
+        assertThat(put(client, "k", 1)).matches(Status::isOk);
+
+        tight.leaveFree(500);
+        passTime();
+        assertThat(third.open(shop).announced().revision()).isEqualTo(leader.revision());
+    }
+
+    private static Watched join(TestHost on, Keyspace keyspace, long id, Watched leader)
+            throws Exception {
+        on.replicas.prepare(keyspace, id);
+        Watched joined = on.open(keyspace);
+        leader.replica()
+                .members()
+                .addLearner(id, List.of("http://localhost:" + id))
+                .toCompletableFuture()
+                .join();
+        joined.announced().replica().members().promoteSelf().toCompletableFuture().join();
+        return joined;
+    }
+}

@@ -1,0 +1,31 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.keyspaces.memory.FolderSize;
+import dev.plinth.walio.io.FileSystemStatus;
+import dev.plinth.walio.io.LinuxDisk;
+import java.nio.file.Path;
+
+/** A real folder that claims to be a file system of 1,000 MiB, with a reserve of 100. */
+final class SmallDisk extends ForwardingDisk {
+    static final long MIB = 1 << 20;
+    private static final long TOTAL_BYTES = 1000 * MIB;
+
+    private final Path folder;
+    private volatile long otherBytes;
+
+    SmallDisk(Path folder) {
+        super(new LinuxDisk());
+        this.folder = folder;
+    }
+
+    /** Lets other files take all but so much. */
+    void leaveFree(long mebibytes) {
+        otherBytes = TOTAL_BYTES - mebibytes * MIB - FolderSize.of(this, folder);
+    }
+
+    @Override
+    public FileSystemStatus fileSystem(Path path) {
+        long free = TOTAL_BYTES - otherBytes - FolderSize.of(this, folder);
+        return new FileSystemStatus(0, 4096, TOTAL_BYTES, free, free, false);
+    }
+}
