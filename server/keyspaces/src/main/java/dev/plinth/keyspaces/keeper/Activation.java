@@ -19,6 +19,9 @@ final class Activation {
     /** The founder activates at once. The others step in if it has stopped. */
     private static final long DEPUTY_NANOS = TimeUnit.SECONDS.toNanos(3);
 
+    /** How long a restore waits for the last voters before it ends without them. */
+    private static final long ABSENT_NANOS = TimeUnit.SECONDS.toNanos(3);
+
     /** How long the others have to finish without members that have left the cluster. */
     private static final long ABANDONED_NANOS = TimeUnit.MINUTES.toNanos(1);
 
@@ -49,11 +52,15 @@ final class Activation {
             return false;
         }
         boolean isFounder = keyspace.founderId() == desk.memberId();
-        if (replica != null
-                && replica.isAnnounced()
-                && missing(desk, keyspace, desk.kept().group(replica)).isEmpty()) {
+        List<ClusterMember> missing =
+                replica != null && replica.isAnnounced()
+                        ? missing(desk, keyspace, desk.kept().group(replica))
+                        : null;
+        if (missing != null && (missing.isEmpty() || mayEndWithout(missing, keyspace))) {
             completeSinceNanos = completeSinceNanos == null ? chores.now() : completeSinceNanos;
-            if (!isFounder && !chores.isOver(completeSinceNanos + DEPUTY_NANOS)) {
+            long waitNanos =
+                    (isFounder ? 0 : DEPUTY_NANOS) + (missing.isEmpty() ? 0 : ABSENT_NANOS);
+            if (!chores.isOver(completeSinceNanos + waitNanos)) {
                 return false;
             }
             chores.propose(new Change.Activate(keyspace.clusterId(), desk.clock().wallMillis()));
@@ -70,6 +77,22 @@ final class Activation {
             return true;
         }
         return false;
+    }
+
+    /**
+     * A restore needs only most voters, and the others join its group when they are back. It waits
+     * for one that has a seat, because the catalog then counts on its vote.
+     */
+    private boolean mayEndWithout(List<ClusterMember> missing, Keyspace keyspace) {
+        Keyspace serving = desk.store().catalog().byName(keyspace.name());
+        long staying =
+                desk.main().members().confState().voters().stream()
+                        .filter(id -> !desk.store().isLeaving(id))
+                        .count();
+        return serving != null
+                && serving.state() == Keyspace.State.ACTIVE
+                && missing.size() * 2L < staying
+                && missing.stream().noneMatch(member -> keyspace.seats().containsKey(member.id()));
     }
 
     /**

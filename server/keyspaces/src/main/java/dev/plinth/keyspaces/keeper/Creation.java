@@ -8,6 +8,7 @@ import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.result.RefusedException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -97,16 +98,30 @@ final class Creation {
                                         order.keepMillis(), desk.clock().wallMillis()));
         try {
             Keyspace keyspace = desk.store().preview(change);
-            if (survey.silences().isEmpty()) {
+            if (replaced == null ? survey.silences().isEmpty() : hasMajority(survey)) {
                 found(keyspace, change);
             } else {
                 fail(
-                        "a new keyspace needs all members, but "
-                                + String.join(", and ", survey.silences()));
+                        (replaced == null
+                                        ? "a new keyspace needs all members, but "
+                                        : "a restore needs most voters, but ")
+                                + String.join(", and ", survey.silences())
+                                + "; start, upgrade or remove such a member first");
             }
         } catch (RefusedException refused) {
             fail(Control.text(refused));
         }
+    }
+
+    /**
+     * A restore moves no port or name, so it can do without some members. It must, because a
+     * keyspace without a leader blocks their removal.
+     */
+    private boolean hasMajority(Survey survey) {
+        List<Long> voters = desk.main().members().confState().voters();
+        long others =
+                survey.reports().stream().map(Report::memberId).filter(voters::contains).count();
+        return (others + 1) * 2 > voters.size();
     }
 
     /** This may take minutes, so it does not use one of the places for the others' files. */

@@ -99,6 +99,60 @@ class KeeperTest {
                 creating("shop"));
         assertEquals(0, cluster.truth().serial());
         assertEquals(Set.of(), one.files.stored());
+
+        two.isOld = false;
+        two.restart();
+        cluster.members.remove(three);
+        cluster.announce();
+        requireVoters(create("shop"), 1L, 2L);
+    }
+
+    @Test
+    void restoreDoesWithoutAMemberThatIsDown_whichJoinsWhenItIsBack() {
+        long broken = create("shop");
+        three.kill();
+        two.files.stored.remove(broken);
+        two.restart();
+        long restored = await(one.control().restore("shop", Path.of("saved"), 0)).clusterId();
+        requireVoters(restored, 1L, 2L);
+        three.start();
+        cluster.run(10);
+        requireVoters(restored, 1L, 2L, 3L);
+    }
+
+    @Test
+    void restoreNeedsMostVoters() {
+        create("shop");
+        two.isOld = true;
+        three.kill();
+        refused("a restore needs most voters", one.control().restore("shop", Path.of("saved"), 0));
+        two.isOld = false;
+        two.restart();
+        requireVoters(
+                await(one.control().restore("shop", Path.of("saved"), 0)).clusterId(), 1L, 2L);
+    }
+
+    @Test
+    void restoreOfAnUnknownKeyspaceAdvisesACreation() {
+        refused("create it from the snapshot", one.control().restore("shop", Path.of("saved"), 0));
+        long id =
+                await(one.control().create("shop", Address.NONE, 0, Path.of("saved"))).clusterId();
+        assertEquals(Path.of("saved"), cluster.group(id).snapshot);
+    }
+
+    @Test
+    void restoreWhoseKeyspaceIsReplacedMeanwhileSucceedsAtTheNextTry() {
+        long first = create("shop");
+        one.isCutOff = true;
+        await(two.control().delete(first, 0));
+        var _ = two.control().create("shop", Address.NONE, 0, null);
+        cluster.run(0);
+        CompletionStage<Keyspace> late = one.control().restore("shop", Path.of("saved"), 0);
+        cluster.run(0);
+        one.isCutOff = false;
+        refused("is a new one; try again", late);
+        requireVoters(
+                await(one.control().restore("shop", Path.of("saved"), 0)).clusterId(), 1L, 2L, 3L);
     }
 
     @Test
@@ -437,6 +491,7 @@ class KeeperTest {
         assertFalse(two.store().isBehind());
         assertEquals(cluster.truth().catalog(), two.store().catalog());
         requireVoters(id, 1L, 2L, 3L);
+        await(two.control().delete(id, 0));
     }
 
     @Test

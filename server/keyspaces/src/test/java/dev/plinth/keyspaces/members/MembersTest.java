@@ -138,6 +138,34 @@ class MembersTest {
     }
 
     @Test
+    void deadMemberCanBeRemovedOnceABrokenKeyspaceIsRestoredWithoutIt() {
+        begin(3, 1);
+        world.member(3).crash();
+        world.member(2).troubled.add(1L);
+        hang(1, 2);
+        assertThat(outcome(world.member(1).remove(3))).contains("restore or delete");
+        ModelGroup restored = world.found(1);
+        world.put(1, Keyspace.State.DELETED, world.keyspace(1).seats());
+        world.pass(3);
+        assertThat(restored.voterMembers()).containsExactly(1L, 2L);
+        assertThat(outcome(world.member(1).remove(3))).isEmpty();
+    }
+
+    @Test
+    void refusedVoterGetsItsVoteAsALearnerOnceItRuns() {
+        begin(3, 2);
+        assertThat(outcome(world.member(1).gates().checkNewVoter())).contains("--learner");
+        world.add(true).crash();
+        assertThat(outcome(world.member(1).gates().checkPromotion(4))).contains("may be starting");
+        world.member(4).start();
+        world.pass(3);
+        assertThat(outcome(world.member(1).gates().checkPromotion(4))).isEmpty();
+        world.list(4, "url4", false);
+        world.pass(1);
+        world.assertAllFollow();
+    }
+
+    @Test
     void damagedMemberThatHasMissedADeletionMayStillAskForItsRepair() {
         begin(3, 2);
         world.member(3).isDamaged = true;
