@@ -5,6 +5,7 @@ import dev.plinth.server.state.cluster.ClusterView;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 
 /** Sends messages to other members. It may lose messages; raft repeats them. Any thread. */
 public interface PeerTransport {
@@ -41,6 +42,14 @@ public interface PeerTransport {
     default Set<Long> removedIds() {
         return Set.of();
     }
+
+    /**
+     * Exchanges no messages with members that run etcd or Plinth up to 0.4.0 while a condition
+     * holds. Such a member cannot announce itself, and so never begins to serve clients.
+     *
+     * @param condition any thread may ask it
+     */
+    default void refuseOlderMembersWhile(BooleanSupplier condition) {}
 
     /** The transport of a single-member cluster: it drops everything. */
     PeerTransport NONE =

@@ -4,12 +4,14 @@ import dev.plinth.raft.Message;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 
-/** Rejects messages from removed members, and messages for other members. Any thread. */
+/** Rejects messages from removed or too old members, and messages for other members. Any thread. */
 public final class MessageGate {
     private final long localId;
     private final Log log;
     private volatile Set<Long> removed = Set.of();
+    private volatile BooleanSupplier refusesOlder = () -> false;
 
     public MessageGate(long localId, Log log) {
         this.localId = localId;
@@ -26,6 +28,15 @@ public final class MessageGate {
 
     public boolean isRemoved(long id) {
         return removed.contains(id);
+    }
+
+    void refuseOlderMembersWhile(BooleanSupplier condition) {
+        refusesOlder = condition;
+    }
+
+    /** Whether members that run etcd or Plinth up to 0.4.0 are kept out. */
+    public boolean refusesOlderMembers() {
+        return refusesOlder.getAsBoolean();
     }
 
     public boolean admits(Message message) {

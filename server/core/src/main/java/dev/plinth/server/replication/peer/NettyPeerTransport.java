@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,6 +84,11 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     @Override
     public Set<Long> removedIds() {
         return gate.removed();
+    }
+
+    @Override
+    public void refuseOlderMembersWhile(BooleanSupplier condition) {
+        gate.refuseOlderMembersWhile(condition);
     }
 
     public MessageGate gate() {

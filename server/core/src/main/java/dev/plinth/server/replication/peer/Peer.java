@@ -23,6 +23,7 @@ public final class Peer {
     private final PeerSurroundings surroundings;
     private final UrlPicker urls;
     private final PeerStatus status;
+    private final MessageGate gate;
     private final PeerMetrics metrics;
     private final StreamWriter messageWriter;
     private final StreamWriter appendWriter;
@@ -37,6 +38,7 @@ public final class Peer {
     Peer(long memberId, List<String> peerUrls, PeerSurroundings surroundings, MessageGate gate) {
         this.memberId = memberId;
         this.surroundings = surroundings;
+        this.gate = gate;
         this.urlTexts = peerUrls;
         urls = new UrlPicker(peerUrls);
         metrics = new PeerMetrics(surroundings.metrics(), surroundings.self().memberId(), memberId);
@@ -45,14 +47,14 @@ public final class Peer {
         messageWriter =
                 new StreamWriter(memberId, StreamKind.MESSAGE, status, surroundings, metrics);
         appendWriter = new StreamWriter(memberId, StreamKind.APPEND, status, surroundings, metrics);
-        messageReader = reader(StreamKind.MESSAGE, gate);
-        appendReader = reader(StreamKind.APPEND, gate);
+        messageReader = reader(StreamKind.MESSAGE);
+        appendReader = reader(StreamKind.APPEND);
         pipeline = new Pipeline(memberId, urls, status, surroundings, metrics);
         snapshots = new SnapshotSender(memberId, urls, status, surroundings, metrics);
         prober = new Prober(memberId, urls, surroundings, metrics);
     }
 
-    private StreamReader reader(StreamKind kind, MessageGate gate) {
+    private StreamReader reader(StreamKind kind) {
         return new StreamReader(
                 memberId, kind, urls, status, surroundings, metrics, gate, loop, this::refused);
     }
@@ -86,6 +88,10 @@ public final class Peer {
      * lost.
      */
     void send(Message message) {
+        if (status.isOlder() && gate.refusesOlderMembers()) {
+            lost(message);
+            return;
+        }
         boolean isTaken =
                 switch (message.type()) {
                     case SNAP -> isReached() && snapshots.offer(message);

@@ -12,6 +12,8 @@ final class PeerStatus {
     private final Log log;
     private boolean isActive;
     private long sinceNanos;
+    private boolean isRefusalLogged;
+    private volatile boolean isOlder;
 
     PeerStatus(long memberId, PeerMetrics metrics, Clock clock, Log log) {
         this.metrics = metrics;
@@ -42,6 +44,30 @@ final class PeerStatus {
                     reason);
         } else {
             log.debug("failed to reach peer", "action", action, "error", reason);
+        }
+    }
+
+    /** Whether it ran etcd or Plinth up to 0.4.0 when it last opened a stream. */
+    boolean isOlder() {
+        return isOlder;
+    }
+
+    synchronized void setOlder(boolean older) {
+        isOlder = older;
+        isRefusalLogged &= older;
+    }
+
+    /** Records that the member is kept out because it is older. */
+    synchronized void refuse() {
+        deactivate("read a stream", "the member is refused");
+        if (!isRefusalLogged) {
+            isRefusalLogged = true;
+            log.warn(
+                    "refusing a member that runs etcd or Plinth up to 0.4.0, because tenants of"
+                            + " keyspaces could reach the main store there",
+                    "remedy",
+                    "upgrade or remove it, or run plinth ctl keyspace update main --older-members"
+                            + " allow");
         }
     }
 

@@ -168,6 +168,7 @@ final class StreamReader {
         private long silenceEndNanos;
         private boolean hasOldProposals;
         private boolean isEnded;
+        private boolean isOfOlderMember;
 
         /** TLS may pass on more of what it has read, but our place in the stream is lost. */
         private boolean isBroken;
@@ -202,7 +203,7 @@ final class StreamReader {
         @Override
         public void channelRead(ChannelHandlerContext context, Object part) throws IOException {
             try {
-                if (isBroken) {
+                if (isBroken || refusesMember(context)) {
                     return;
                 }
                 hear();
@@ -225,6 +226,17 @@ final class StreamReader {
             } finally {
                 ReferenceCountUtil.release(part);
             }
+        }
+
+        /** The refusal may begin while the stream is open. */
+        private boolean refusesMember(ChannelHandlerContext context) {
+            if (!isOfOlderMember || !gate.refusesOlderMembers()) {
+                return false;
+            }
+            isBroken = true;
+            status.refuse();
+            var _ = context.close();
+            return true;
         }
 
         private void checkSilence(ChannelHandlerContext context) {
@@ -266,6 +278,15 @@ final class StreamReader {
 
         private void receivedHead(ChannelHandlerContext context, HttpResponse response) {
             int code = response.status().code();
+            boolean isCurrent = response.headers().contains(PeerHeaders.ACCESS);
+            // An error without the header may come from a proxy.
+            if (isCurrent || code == 200) {
+                isOfOlderMember = !isCurrent;
+                status.setOlder(isOfOlderMember);
+            }
+            if (refusesMember(context)) {
+                return;
+            }
             if (code == 200) {
                 decoder = kind.newDecoder(memberId, surroundings.self().memberId());
                 status.activate();

@@ -4,6 +4,7 @@ import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.Errno;
+import dev.plinth.walio.io.FileStatus;
 import dev.plinth.walio.io.OpenFlag;
 import dev.plinth.walio.io.PosixException;
 import java.io.IOException;
@@ -20,9 +21,13 @@ import org.jspecify.annotations.Nullable;
  *   member/            0700
  *     snap/            0700   db, TERM-INDEX.snap
  *     wal/             0700   or --wal-dir
+ *   proxy              0600   see {@link MarkFile#ofOlderPrograms}
  * </pre>
  */
 public final class DataDir {
+    /** etcd's v2 proxy kept a directory of this name. */
+    static final String PROXY = "proxy";
+
     private final Disk disk;
     private final Path root;
     private final Path wal;
@@ -70,13 +75,17 @@ public final class DataDir {
      */
     public boolean isUsed() throws StartException {
         List<String> names;
+        boolean hasProxy;
         try {
             names = disk.exists(root) ? disk.list(root) : List.of();
+            hasProxy =
+                    names.contains(PROXY)
+                            && disk.status(root.resolve(PROXY)).kind() != FileStatus.Kind.REGULAR;
         } catch (IOException e) {
             throw new StartException("cannot access data directory: " + e.getMessage(), e);
         }
         boolean hasMember = names.contains("member");
-        if (names.contains("proxy")) {
+        if (hasProxy) {
             throw new StartException(
                     hasMember
                             ? "invalid datadir; both member and proxy directories exist"
@@ -89,6 +98,7 @@ public final class DataDir {
                         "member",
                         "member.former",
                         "keyspaces",
+                        PROXY,
                         "fixtures",
                         ".touch",
                         "lost+found"));

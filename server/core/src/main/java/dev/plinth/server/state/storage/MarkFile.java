@@ -64,6 +64,14 @@ public final class MarkFile {
         return new MarkFile(disk, dir.member(), "new-keyspaces");
     }
 
+    /**
+     * The mark that keeps etcd and Plinth up to 0.4.0 from starting on the directory. They take its
+     * name for the data of a v2 proxy, and refuse to find that beside a member's.
+     */
+    public static MarkFile ofOlderPrograms(Disk disk, DataDir dir) {
+        return new MarkFile(disk, dir.root(), DataDir.PROXY);
+    }
+
     public boolean isSet() throws IOException {
         return disk.exists(path);
     }

@@ -1,5 +1,6 @@
 package dev.plinth.server.replication.peer.endpoints;
 
+import dev.plinth.server.replication.peer.MessageGate;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
 import dev.plinth.server.replication.peer.PeerSurroundings;
 import dev.plinth.server.replication.peer.http.PeerExchange;
@@ -22,6 +23,7 @@ public final class PeerRouter implements PeerRequests {
     }
 
     private final PeerIdentity self;
+    private final MessageGate gate;
     private final RaftEndpoint pipeline;
     private final StreamEndpoint streams;
     private final SnapshotEndpoint snapshots;
@@ -50,6 +52,7 @@ public final class PeerRouter implements PeerRequests {
         PeerSurroundings surroundings = transport.surroundings();
         this.self = surroundings.self();
         this.log = surroundings.log();
+        this.gate = transport.gate();
         this.pipeline = new RaftEndpoint(transport);
         this.streams = new StreamEndpoint(transport);
         this.snapshots = new SnapshotEndpoint(transport, snapshots);
@@ -104,10 +107,16 @@ public final class PeerRouter implements PeerRequests {
         exchange.responseHeader(PeerHeaders.CLUSTER, MemberIds.text(self.clusterId()));
         if (endpoint.equals(streams)) {
             exchange.responseHeader(PeerHeaders.VERSION, self.release());
+            exchange.responseHeader(PeerHeaders.ACCESS, PeerHeaders.ACCESS_LEVEL);
         }
         String refusal = PeerHeaders.refusal(exchange.headers(), self, log);
         if (refusal != null) {
             return RequestBody.ignored(() -> exchange.refuse(412, refusal));
+        }
+        if (!exchange.headers().contains(PeerHeaders.ACCESS) && gate.refusesOlderMembers()) {
+            // With these words, the sender logs a warning.
+            return RequestBody.ignored(
+                    () -> exchange.refuse(412, PeerHeaders.INCOMPATIBLE_VERSION));
         }
         return endpoint.begin(exchange);
     }

@@ -29,6 +29,14 @@ public final class PeerHeaders {
      */
     public static final String OFFSET = "X-Plinth-Snapshot-Offset";
 
+    /**
+     * Says that the sender of a request or response gives its clients only the access that the
+     * cluster's keyspaces allow. etcd and Plinth up to 0.4.0 neither send nor read it.
+     */
+    public static final String ACCESS = "X-Plinth-Access";
+
+    public static final String ACCESS_LEVEL = "1";
+
     public static final String INCOMPATIBLE_VERSION = "incompatible version";
     public static final String CLUSTER_MISMATCH = "cluster ID mismatch";
 
@@ -45,6 +53,7 @@ public final class PeerHeaders {
         headers.set(FROM, MemberIds.text(self.memberId()));
         headers.set(VERSION, self.release());
         headers.set(CLUSTER_VERSION_MIN, OLDEST_CLUSTER);
+        headers.set(ACCESS, ACCESS_LEVEL);
         headers.set(CLUSTER, MemberIds.text(self.clusterId()));
         headers.set(
                 PEER_URLS,

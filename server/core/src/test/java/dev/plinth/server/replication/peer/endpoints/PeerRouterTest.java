@@ -12,6 +12,7 @@ import dev.plinth.server.replication.peer.NetworkMetrics;
 import dev.plinth.server.replication.peer.SnapshotTransfers;
 import dev.plinth.server.replication.peer.http.PeerConnection;
 import dev.plinth.server.replication.peer.http.PeerDialer;
+import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.result.RefusedException;
@@ -24,9 +25,11 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.codec.http.DefaultHttpHeaders;
 import io.netty.handler.codec.http.DefaultHttpRequest;
 import io.netty.handler.codec.http.DefaultLastHttpContent;
 import io.netty.handler.codec.http.FullHttpResponse;
+import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpVersion;
 import java.io.IOException;
@@ -73,6 +76,8 @@ class PeerRouterTest {
     private final EventLoopGroup loops =
             new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
 
+    private boolean refusesOlderMembers;
+
     private static final class Deaf implements MessageReceiver {
         @Override
         public boolean receive(List<Message> messages, Runnable taken) {
@@ -113,6 +118,23 @@ class PeerRouterTest {
                 .isEqualTo(rejected);
     }
 
+    @Test
+    void olderMembersAreRefusedOnlyWhileTheClusterSaysSo() {
+        PeerRouter router = router();
+        HttpHeaders current = new DefaultHttpHeaders();
+        PeerHeaders.introduce(current, new PeerIdentity(7, 2, "3.7.1", WireForm.V3_7, List::of));
+        HttpHeaders older = current.copy().remove(PeerHeaders.ACCESS);
+        String stream = "/raft/stream/message/7";
+        String passed = "404 error sender not found\n";
+        assertThat(answer(router, HttpMethod.GET, stream, older, "")).isEqualTo(passed);
+
+        refusesOlderMembers = true;
+        assertThat(answer(router, HttpMethod.GET, stream, current, "")).isEqualTo(passed);
+        assertThat(answer(router, HttpMethod.GET, stream, older, "")).startsWith("412");
+        assertThat(answer(router, HttpMethod.POST, "/raft", older, "")).startsWith("412");
+        assertThat(answer(router, HttpMethod.POST, "/raft/snapshot", older, "")).startsWith("412");
+    }
+
     private static void check(
             PeerRouter router,
             HttpMethod method,
@@ -128,8 +150,17 @@ class PeerRouterTest {
     /** The status with the Allow header or, if there is none, the body. */
     private static String answer(
             PeerRouter router, HttpMethod method, String path, String requestBody) {
+        return answer(router, method, path, new DefaultHttpHeaders(), requestBody);
+    }
+
+    private static String answer(
+            PeerRouter router,
+            HttpMethod method,
+            String path,
+            HttpHeaders headers,
+            String requestBody) {
         EmbeddedChannel channel = new EmbeddedChannel(new PeerConnection(router));
-        channel.writeInbound(new DefaultHttpRequest(HttpVersion.HTTP_1_1, method, path));
+        channel.writeInbound(new DefaultHttpRequest(HttpVersion.HTTP_1_1, method, path, headers));
         channel.writeInbound(
                 new DefaultLastHttpContent(
                         Unpooled.copiedBuffer(requestBody, StandardCharsets.UTF_8)));
@@ -159,6 +190,7 @@ class PeerRouterTest {
                         new NetworkMetrics(new Metrics()),
                         TestClock.STOPPED,
                         QuietLog.create());
+        transport.refuseOlderMembersWhile(() -> refusesOlderMembers);
         return new PeerRouter(
                 transport,
                 _ -> {
