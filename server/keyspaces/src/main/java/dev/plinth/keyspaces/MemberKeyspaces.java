@@ -16,6 +16,7 @@ import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.state.storage.MarkFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.RejectedExecutionException;
@@ -33,6 +34,7 @@ final class MemberKeyspaces implements AutoCloseable {
     private final MemberCatalog catalog;
     private final KeyspacePaths paths = new KeyspacePaths();
     private final MembersPort members;
+    private final DirectoryFence fence;
     private final AtomicBoolean isStartDue = new AtomicBoolean();
 
     /** Guarded by the catalog, because an event loop must not wait for a start or a stop. */
@@ -48,6 +50,13 @@ final class MemberKeyspaces implements AutoCloseable {
         this.clients = clients;
         this.catalog = catalog;
         this.members = MembersPort.attach(member);
+        Surroundings around = member.opened().around();
+        this.fence =
+                new DirectoryFence(
+                        MarkFile.ofOlderPrograms(around.disk(), around.dir()),
+                        catalog::refusesOlderMembers,
+                        member.services().threads().background(),
+                        around.log());
     }
 
     static MemberKeyspaces attach(RunningMember member, ClientPorts clients, MemberCatalog catalog)
@@ -55,6 +64,8 @@ final class MemberKeyspaces implements AutoCloseable {
         MemberKeyspaces keyspaces = new MemberKeyspaces(member, clients, catalog);
         // For a start that fails before the extension has given it its place in the order.
         member.opened().parts().onClose("keyspaces", keyspaces);
+        member.transport().refuseOlderMembersWhile(catalog::refusesOlderMembers);
+        keyspaces.fence.follow();
         keyspaces.serve();
         if (catalog.needsKeeper() || hasFiles(member.opened().around())) {
             var _ = keyspaces.running();
@@ -105,6 +116,7 @@ final class MemberKeyspaces implements AutoCloseable {
         synchronized (catalog) {
             if (view == null) {
                 view = catalog.newView();
+                view.onChange(fence::followSoon);
             }
             return view;
         }
@@ -192,5 +204,7 @@ final class MemberKeyspaces implements AutoCloseable {
         if (started != null) {
             started.parts().close();
         }
+        fence.follow();
+        fence.close();
     }
 }

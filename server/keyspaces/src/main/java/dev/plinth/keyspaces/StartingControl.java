@@ -2,6 +2,7 @@ package dev.plinth.keyspaces;
 
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.state.result.RefusedException;
@@ -36,6 +37,11 @@ record StartingControl(MemberKeyspaces keyspaces) implements KeyspaceControl {
     public CompletionStage<Void> update(
             String name, Address before, Address after, long quotaBytes) {
         return call(control -> control.update(name, before, after, quotaBytes));
+    }
+
+    @Override
+    public CompletionStage<Void> decide(Policy.Decision decision) {
+        return call(control -> control.decide(decision));
     }
 
     @Override

@@ -5,14 +5,18 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.StringValue;
+import dev.plinth.api.etcdserverpb.ClusterGrpc;
 import dev.plinth.api.etcdserverpb.DefragmentRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.MemberAddRequest;
+import dev.plinth.api.etcdserverpb.MemberRemoveRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.testing.TestAuthority;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
@@ -136,6 +140,69 @@ class CatalogIT {
         away.startAgain().process().awaitReady().awaitLine("applied snapshot");
         change(away, "{\"action\": \"UNDELETE\", \"keyspace\": \"shop\"}");
         assertThat(away.process().log()).noneMatch(line -> line.contains("has missed changes"));
+    }
+
+    private static void decide(ClusterNode node, String decision) {
+        change(
+                node,
+                """
+                {"action": "UPDATE", "keyspace": "main", "settings": {"decisions": ["%s"],
+                 "address": {"port": 0, "serverNames": [], "clientNames": []}}}
+                """
+                        .formatted(decision));
+    }
+
+    @Test
+    void etcdServesNobodyInAClusterWithNames_untilTheOperatorAllowsIt() {
+        var identity = new TestAuthority(dir, "ca").issue("server", "server", "*.db.test");
+        ClusterNode plinth = ClusterNode.plinth("a", dir);
+        ClusterNode learner = ClusterNode.etcd("b", dir);
+        members.addAll(List.of(plinth, learner));
+        plinth.start(
+                        ClusterNode.cluster(List.of(plinth)),
+                        "new",
+                        List.of(
+                                "--compat-version=3.5",
+                                "--listen-client-urls=http://%s,https://127.0.0.1:%d"
+                                        .formatted(plinth.endpoint(), LoopbackPorts.free()),
+                                "--cert-file=" + identity.certificate(),
+                                "--key-file=" + identity.key()))
+                .process()
+                .awaitReady();
+        change(
+                plinth,
+                """
+                {"action": "CREATE", "keyspace": "shop", "settings": {"quotaBytes": 100000000,
+                 "address": {"port": 0, "serverNames": ["shop.db.test"], "clientNames": []}}}
+                """);
+        var cluster = ClusterGrpc.newBlockingStub(plinth.channel());
+        long id =
+                cluster.memberAdd(
+                                MemberAddRequest.newBuilder()
+                                        .addPeerURLs(learner.peerUrl())
+                                        .setIsLearner(true)
+                                        .build())
+                        .getMember()
+                        .getID();
+        learner.start(ClusterNode.cluster(members), "existing", List.of());
+        plinth.process().awaitLine("refusing a member that runs etcd");
+        learner.process().awaitLine("failed to publish local member");
+        assertThat(learner.process().log()).noneMatch(line -> line.contains("ready to serve"));
+
+        decide(plinth, "ALLOW_OLDER_MEMBERS");
+        learner.process().awaitReady();
+        assertThatThrownBy(() -> decide(plinth, "REFUSE_OLDER_MEMBERS"))
+                .hasMessageContaining("(b) is an etcd");
+        var _ = cluster.memberRemove(MemberRemoveRequest.newBuilder().setID(id).build());
+        decide(plinth, "REFUSE_OLDER_MEMBERS");
+
+        plinth.process().stop();
+        assertThat(plinth.startAgainAsEtcd().process().awaitExit()).isNotZero();
+        assertThat(plinth.process().log()).anyMatch(line -> line.contains("member and proxy"));
+        plinth.startAgainAsPlinth().process().awaitReady();
+        decide(plinth, "ALLOW_OLDER_MEMBERS");
+        plinth.process().stop();
+        plinth.startAgainAsEtcd().process().awaitReady();
     }
 
     @Test

@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Names;
+import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.server.shared.observe.SafeText;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.x509.CertificateNames;
@@ -66,7 +67,10 @@ record AddressRules(
         Names.checkApart(after, catalog.main(), Catalog.MAIN);
     }
 
-    void checkMain(Address after) throws RefusedException {
+    void checkMain(Address after, List<Policy.Decision> decisions) throws RefusedException {
+        require(
+                doors.verifiesCertificates() || !decisions.contains(Policy.Decision.ADMIT_LISTED),
+                "--admit listed needs client certificates, but the member does not ask for any");
         require(after.port() == 0, "the main store has the ports of --listen-client-urls");
         checkTls(catalog.main(), after);
         for (String name : added(catalog.main().clientNames(), after.clientNames())) {

@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.admin;
 
 import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Policy;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -40,9 +41,17 @@ public record Change(
      * New settings.
      *
      * @param before an update fails unless this is still the address
+     * @param decisions for an update; a keyspace only takes {@code ADMIT_ALL}, which allows it to
+     *     lose its last client name
      */
-    public record Settings(Address before, Address address, long quotaBytes) {
+    public record Settings(
+            Address before, Address address, long quotaBytes, List<Policy.Decision> decisions) {
+        public Settings(Address before, Address address, long quotaBytes) {
+            this(before, address, quotaBytes, List.of());
+        }
+
         public Settings {
+            decisions = List.copyOf(Objects.requireNonNullElse(decisions, List.of()));
             before = Objects.requireNonNullElse(before, Address.NONE);
             Objects.requireNonNull(address, "the settings have no address");
         }

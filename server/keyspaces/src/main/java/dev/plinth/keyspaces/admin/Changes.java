@@ -7,6 +7,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Names;
+import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.activity.Origin;
@@ -63,8 +64,7 @@ final class Changes {
         if (content != null) {
             transfers.requireRoom(content.bytes());
         }
-        return new Outcome(
-                MemberIds.text(parts.local().memberId()), access, null, null, null, false);
+        return Outcome.unchanged(MemberIds.text(parts.local().memberId()), access, null);
     }
 
     /**
@@ -90,14 +90,18 @@ final class Changes {
                 throw RefusedException.unmapped(
                         "main is the cluster's own store; only keyspace update works on it");
             }
-            addressRules().checkMain(settings().address());
+            addressRules().checkMain(settings().address(), settings().decisions());
             tenantRules().checkMain(settings().address());
-            return lockoutRules().ofMain(settings().address());
+            return lockoutRules().ofMain(openingRules().ofMain(settings().address()));
         }
         Names.checkName(change.keyspace());
         return switch (change.action()) {
             case CREATE -> examineCreation();
-            case UPDATE -> examineAddress(live(), live().address(), settings().address());
+            case UPDATE -> {
+                MainAccess access = examineAddress(live(), live().address(), settings().address());
+                openingRules().checkKeyspace(live(), settings().address());
+                yield access;
+            }
             case UNDELETE -> {
                 Keyspace deleted = deleted();
                 requireMemory();
@@ -202,8 +206,7 @@ final class Changes {
                 yield done(access, await(control.create(name, address, quota, snapshot)), null);
             }
             case UPDATE -> {
-                Change.Settings to = settings();
-                await(control.update(name, to.before(), to.address(), to.quotaBytes()));
+                update(settings());
                 yield done(access, isOfMain() ? null : now(live()), null);
             }
             case DELETE -> {
@@ -230,6 +233,23 @@ final class Changes {
                 yield done(access, now(live()), null);
             }
         };
+    }
+
+    /** Restrictions come last, so that no step in between shuts out a client that is to stay. */
+    private void update(Change.Settings to) throws RefusedException, InterruptedException {
+        KeyspaceControl control = parts.control();
+        List<Policy.Decision> decisions = isOfMain() ? to.decisions() : List.of();
+        for (Policy.Decision decision : decisions) {
+            if (!decision.restricts()) {
+                await(control.decide(decision));
+            }
+        }
+        await(control.update(change.keyspace(), to.before(), to.address(), to.quotaBytes()));
+        for (Policy.Decision decision : decisions) {
+            if (decision.restricts()) {
+                await(control.decide(decision));
+            }
+        }
     }
 
     /** Proposes what a client's {@code alarm disarm} does, but needs no user of the keyspace. */
@@ -263,7 +283,8 @@ final class Changes {
                 change.action() == Change.Action.UNDELETE
                         && keyspace != null
                         && keyspace.state() != Keyspace.State.DELETED
-                        && !parts.local().serves(keyspace.clusterId()));
+                        && !parts.local().serves(keyspace.clusterId()),
+                Gains.between(catalog, parts.local().catalog()));
     }
 
     private static <T> T await(CompletionStage<T> stage)
@@ -322,6 +343,10 @@ final class Changes {
     private LockoutRules lockoutRules() {
         return new LockoutRules(
                 catalog, memberHosts(), parts.doors(), caller, change.ownServerNames());
+    }
+
+    private OpeningRules openingRules() throws RefusedException {
+        return new OpeningRules(catalog, settings().decisions(), parts.local().olderMembers());
     }
 
     private TenantRules tenantRules() {

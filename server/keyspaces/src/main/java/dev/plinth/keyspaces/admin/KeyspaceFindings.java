@@ -142,7 +142,7 @@ record KeyspaceFindings(
         }
     }
 
-    private static String some(List<String> all) {
+    static String some(List<String> all) {
         int more = all.size() - NAMES_MAX;
         return all.stream().limit(NAMES_MAX).map(SafeText::of).collect(Collectors.joining(", "))
                 + (more > 0 ? " and " + more + " more" : "");

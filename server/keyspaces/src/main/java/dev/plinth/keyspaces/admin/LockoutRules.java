@@ -5,10 +5,8 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.state.result.RefusedException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -27,20 +25,18 @@ record LockoutRules(
 
     /** For a keyspace that is new, comes back, or gets another address. */
     MainAccess ofKeyspace(Keyspace changed) throws RefusedException {
-        List<Keyspace> keyspaces = new ArrayList<>(now.keyspaces());
-        keyspaces.removeIf(other -> other.clusterId() == changed.clusterId());
-        keyspaces.add(changed);
+        Catalog next = now.with(changed);
         Address address = changed.address();
         Address own =
                 lacking(
                         ownServerNames.stream()
                                 .map(name -> new Doors.Names(name, caller.certificate()))
                                 .toList(),
-                        catalog(keyspaces, now.main()));
+                        next);
         // Only an operator may decide that a tenant's certificate opens the main store.
         boolean addsClient =
                 !address.clientNames().isEmpty()
-                        && keyspaces.stream()
+                        && next.keyspaces().stream()
                                 .noneMatch(each ->
                                         each.address()
                                                 .clientNames()
@@ -50,15 +46,12 @@ record LockoutRules(
                         0,
                         address.serverNames().isEmpty() ? List.of() : own.serverNames(),
                         addsClient ? own.clientNames() : List.of());
-        return judge(catalog(keyspaces, MainAccess.union(now.main(), added)), added, false);
+        return judge(next.withMain(MainAccess.union(now.main(), added)), added, false);
     }
 
-    MainAccess ofMain(Address after) throws RefusedException {
-        return judge(catalog(now.keyspaces(), after), Address.NONE, true);
-    }
-
-    private Catalog catalog(List<Keyspace> keyspaces, Address main) {
-        return new Catalog(keyspaces, main, now.leaving(), now.retired());
+    /** For other names or another policy of the main store. */
+    MainAccess ofMain(Catalog next) throws RefusedException {
+        return judge(next, Address.NONE, true);
     }
 
     private MainAccess judge(Catalog next, Address added, boolean isOfMain)
@@ -74,7 +67,7 @@ record LockoutRules(
             }
         }
         return new MainAccess(
-                narrows(next, Address::serverNames) || narrows(next, Address::clientNames),
+                narrows(next, Kind.SERVER) || narrows(next, Kind.CLIENT),
                 added,
                 shutOut,
                 lacking(shutOut, next));
@@ -89,7 +82,7 @@ record LockoutRules(
     }
 
     private String remedy(Doors.Names names, Catalog next, boolean isOfMain) {
-        if (names.clientName().isEmpty() && isStrict(next, Address::clientNames)) {
+        if (names.clientName().isEmpty() && Kind.CLIENT.isStrict(next)) {
             return "Once there are client names, it needs a certificate: connect with --cert, or"
                     + " through a unix:// client URL";
         }
@@ -113,37 +106,45 @@ record LockoutRules(
                         .toList();
         return new Address(
                 0,
-                unlisted(clients.stream().map(Doors.Names::serverName), next, Address::serverNames)
+                unlisted(clients.stream().map(Doors.Names::serverName), next, Kind.SERVER)
                         .filter(name -> !memberHosts.contains(name))
                         .filter(name ->
                                 tenants.stream().noneMatch(one -> one.serverNames().contains(name)))
                         .toList(),
-                unlisted(clients.stream().map(Doors.Names::clientName), next, Address::clientNames)
+                unlisted(clients.stream().map(Doors.Names::clientName), next, Kind.CLIENT)
                         .filter(name ->
                                 tenants.stream().noneMatch(one -> AddressRules.selects(name, one)))
                         .toList());
     }
 
-    private static Stream<String> unlisted(
-            Stream<String> names, Catalog next, Function<Address, List<String>> kind) {
-        return isStrict(next, kind)
-                ? names.filter(name -> !name.isEmpty() && !kind.apply(next.main()).contains(name))
+    private static Stream<String> unlisted(Stream<String> names, Catalog next, Kind kind) {
+        return kind.isStrict(next)
+                ? names.filter(name -> !name.isEmpty() && !kind.ofMain(next).contains(name))
                         .distinct()
                         .sorted()
                 : Stream.empty();
     }
 
-    private boolean narrows(Catalog next, Function<Address, List<String>> kind) {
-        return isStrict(next, kind)
-                && (!isStrict(now, kind)
-                        || !kind.apply(next.main()).containsAll(kind.apply(now.main())));
+    private boolean narrows(Catalog next, Kind kind) {
+        return kind.isStrict(next)
+                && (!kind.isStrict(now) || !kind.ofMain(next).containsAll(kind.ofMain(now)));
     }
 
-    private static boolean isStrict(Catalog catalog, Function<Address, List<String>> kind) {
-        // A retired client name only keeps its own clients out.
-        Address retired = new Address(0, catalog.retired().serverNames(), List.of());
-        return !kind.apply(retired).isEmpty()
-                || catalog.keyspaces().stream()
-                        .anyMatch(keyspace -> !kind.apply(keyspace.address()).isEmpty());
+    private enum Kind {
+        SERVER,
+        CLIENT;
+
+        List<String> ofMain(Catalog catalog) {
+            return this == SERVER ? catalog.main().serverNames() : catalog.main().clientNames();
+        }
+
+        /** Whether the main store admits only the names of this kind that it lists. */
+        boolean isStrict(Catalog catalog) {
+            return this == CLIENT
+                    ? catalog.access().guardsMain()
+                    : !catalog.retired().serverNames().isEmpty()
+                            || catalog.keyspaces().stream()
+                                    .anyMatch(each -> !each.address().serverNames().isEmpty());
+        }
     }
 }

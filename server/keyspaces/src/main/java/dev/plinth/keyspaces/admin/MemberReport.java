@@ -1,15 +1,18 @@
 package dev.plinth.keyspaces.admin;
 
 import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.server.insight.Diagnosis;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What one member knows about keyspaces. IDs are hexadecimal.
  *
  * @param isCurrent whether a quorum of the main store has confirmed this copy of the catalog
  * @param main the names that lead to the main store
+ * @param access null from release 0.4.0
  * @param keyspaces by name, with the deleted ones
  */
 public record MemberReport(
@@ -17,11 +20,25 @@ public record MemberReport(
         boolean isCurrent,
         List<Member> members,
         Address main,
+        @Nullable Access access,
         List<KeyspaceEntry> keyspaces,
         List<ReplicaReport> replicas,
         List<Diagnosis> findings) {
     /** A member of the cluster. Its name and URLs are empty if it has never started. */
     public record Member(String id, String name, List<String> clientUrls, boolean isLearner) {}
+
+    /**
+     * The restrictions that are in force.
+     *
+     * @param mainAdmitsOnlyListed whether the main store admits only its own client names
+     * @param refusesOlderMembers whether etcd and Plinth up to 0.4.0 are kept out of the cluster
+     */
+    public record Access(boolean mainAdmitsOnlyListed, boolean refusesOlderMembers) {
+        static Access of(Catalog catalog) {
+            return new Access(
+                    catalog.access().guardsMain(), catalog.policy().refusesOlderMembers());
+        }
+    }
 
     /** How much a report contains. */
     public enum Detail {

@@ -1,5 +1,7 @@
 package dev.plinth.keyspaces.admin;
 
+import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -10,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param former the group that a deletion or a restore has ended
  * @param formerFiles where this member keeps its files
  * @param isStarting whether an undelete has ended before this member could serve the keyspace
+ * @param gains a sentence for each store to which the change has given clients access
  */
 public record Outcome(
         String member,
@@ -17,4 +20,16 @@ public record Outcome(
         @Nullable KeyspaceEntry keyspace,
         @Nullable KeyspaceEntry former,
         @Nullable String formerFiles,
-        boolean isStarting) {}
+        boolean isStarting,
+        List<String> gains) {
+    public Outcome {
+        // Release 0.4.0 does not send them.
+        gains = List.copyOf(Objects.requireNonNullElse(gains, List.of()));
+    }
+
+    /** For a call that has changed nothing. */
+    public static Outcome unchanged(
+            String member, MainAccess access, @Nullable KeyspaceEntry keyspace) {
+        return new Outcome(member, access, keyspace, null, null, false, List.of());
+    }
+}

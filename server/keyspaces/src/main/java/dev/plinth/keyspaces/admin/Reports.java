@@ -56,8 +56,21 @@ record Reports(
         List<ReplicaReport> replicas =
                 detail == Detail.CATALOG ? List.of() : replicas(live, proved, nanosLeft / 8);
         return detail == Detail.FINDINGS
-                ? report(false, List.of(), List.of(), findings.of(local.catalog(), live, replicas))
+                ? report(
+                        false,
+                        List.of(),
+                        List.of(),
+                        withAccess(findings.of(local.catalog(), live, replicas)))
                 : report(isCurrent, entries, replicas, List.of());
+    }
+
+    private List<Diagnosis> withAccess(List<Diagnosis> others) {
+        List<Diagnosis> all = new ArrayList<>(others);
+        all.addAll(
+                new AccessFindings(
+                                local.catalog(), local.olderMembers(), doors.verifiesCertificates())
+                        .all());
+        return all;
     }
 
     private MemberReport report(
@@ -77,6 +90,7 @@ record Reports(
                                         member.isLearner()))
                         .toList(),
                 local.catalog().main(),
+                MemberReport.Access.of(local.catalog()),
                 entries,
                 replicas,
                 found);

@@ -8,7 +8,6 @@ import dev.plinth.keyspaces.entrance.Refusal;
 import dev.plinth.keyspaces.entrance.Rules;
 import dev.plinth.keyspaces.entrance.Visitor;
 import dev.plinth.server.state.result.RefusedException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -26,14 +25,11 @@ record TenantRules(Catalog now, List<String> memberUrls, List<Visitor> tenants) 
 
     /** For a keyspace that is new, comes back, or gets another address. */
     void checkKeyspace(Keyspace changed) throws RefusedException {
-        List<Keyspace> keyspaces = new ArrayList<>(now.keyspaces());
-        keyspaces.removeIf(other -> other.clusterId() == changed.clusterId());
-        keyspaces.add(changed);
-        check(new Catalog(keyspaces, now.main(), now.leaving(), now.retired()), changed.name());
+        check(now.with(changed), changed.name());
     }
 
     void checkMain(Address after) throws RefusedException {
-        check(new Catalog(now.keyspaces(), after, now.leaving(), now.retired()), Catalog.MAIN);
+        check(now.withMain(after), Catalog.MAIN);
     }
 
     private void check(Catalog next, String changed) throws RefusedException {

@@ -1,5 +1,6 @@
 package dev.plinth.keyspaces.catalog;
 
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +26,7 @@ public final class Catalog {
     private final Set<Long> leaving;
     private final Address retired;
     private final Map<String, Hold> holds;
+    private final Policy policy;
     private final Map<Long, Keyspace> byClusterId = new HashMap<>();
     private final Map<String, Keyspace> byName = new HashMap<>();
 
@@ -33,7 +35,7 @@ public final class Catalog {
     }
 
     public Catalog(List<Keyspace> keyspaces, Address main, Set<Long> leaving, Address retired) {
-        this(keyspaces, main, leaving, retired, Map.of());
+        this(keyspaces, main, leaving, retired, Map.of(), Policy.NONE);
     }
 
     public Catalog(
@@ -41,12 +43,14 @@ public final class Catalog {
             Address main,
             Set<Long> leaving,
             Address retired,
-            Map<String, Hold> holds) {
+            Map<String, Hold> holds,
+            Policy policy) {
         this.keyspaces = List.copyOf(keyspaces);
         this.main = main;
         this.leaving = Set.copyOf(leaving);
         this.retired = retired;
         this.holds = Map.copyOf(holds);
+        this.policy = policy;
         for (Keyspace each : this.keyspaces) {
             byClusterId.put(each.clusterId(), each);
             if (each.state() == Keyspace.State.ACTIVE) {
@@ -85,6 +89,30 @@ public final class Catalog {
         return holds;
     }
 
+    public Policy policy() {
+        return policy;
+    }
+
+    public AccessRules access() {
+        return new AccessRules(this);
+    }
+
+    /** A copy in which a keyspace is added or replaced, to judge a change before it is made. */
+    public Catalog with(Keyspace changed) {
+        List<Keyspace> all = new ArrayList<>(keyspaces);
+        all.removeIf(other -> other.clusterId() == changed.clusterId());
+        all.add(changed);
+        return new Catalog(all, main, leaving, retired, holds, policy);
+    }
+
+    public Catalog withMain(Address names) {
+        return new Catalog(keyspaces, names, leaving, retired, holds, policy);
+    }
+
+    public Catalog with(Policy decided) {
+        return new Catalog(keyspaces, main, leaving, retired, holds, decided);
+    }
+
     public @Nullable Keyspace byClusterId(long clusterId) {
         return byClusterId.get(clusterId);
     }
@@ -101,12 +129,13 @@ public final class Catalog {
                 && main.equals(that.main)
                 && leaving.equals(that.leaving)
                 && retired.equals(that.retired)
-                && holds.equals(that.holds);
+                && holds.equals(that.holds)
+                && policy.equals(that.policy);
     }
 
     @Override
     public int hashCode() {
-        return Objects.hash(keyspaces, main, leaving, retired, holds);
+        return Objects.hash(keyspaces, main, leaving, retired, holds, policy);
     }
 
     @Override
@@ -119,6 +148,8 @@ public final class Catalog {
                 + ", retired "
                 + retired
                 + ", holds "
-                + holds;
+                + holds
+                + ", "
+                + policy;
     }
 }

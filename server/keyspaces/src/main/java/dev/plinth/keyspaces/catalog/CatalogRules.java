@@ -50,9 +50,27 @@ final class CatalogRules {
             case Change.Release it -> release(it);
             case Change.Leave it -> leave(it);
             case Change.Confirm it -> holds.confirm(it);
+            case Change.Decide it ->
+                    content.setPolicy(content.catalog().access().decide(it.decision()));
             case Change.Compare _, Change.Copy _ -> {}
         }
         holds.holdMoved(owners, serial);
+        if (!content.policy().equals(Policy.NONE) && mayChangeAccess(change)) {
+            content.setPolicy(content.catalog().access().settledPolicy());
+        }
+    }
+
+    /** The other changes are frequent, and should not cost a pass over all keyspaces. */
+    private static boolean mayChangeAccess(Change change) {
+        return switch (change) {
+            case Change.Create _,
+                    Change.Update _,
+                    Change.Delete _,
+                    Change.Undelete _,
+                    Change.Decide _ ->
+                    true;
+            default -> false;
+        };
     }
 
     private void create(Change.Create change) throws RefusedException {
@@ -238,6 +256,7 @@ final class CatalogRules {
             groups.forEach(each -> content.put(each.with(change.after(), change.quotaBytes())));
             retireUnused(before);
             content.reuse(change.after());
+            content.forgetOldestRetired();
         }
     }
 
@@ -252,6 +271,9 @@ final class CatalogRules {
         }
         if (keyspace.state() != State.DELETED) {
             retireUnused(keyspace.address());
+        }
+        if (!change.isOnlyIfCreating()) {
+            content.forgetOldestRetired();
         }
     }
 

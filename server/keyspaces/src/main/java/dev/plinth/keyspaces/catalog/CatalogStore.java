@@ -24,7 +24,10 @@ public final class CatalogStore implements Addition {
     public interface Listener {
         void keyspaceChanged(long clusterId);
 
-        /** The names of the main store, the holds or the leaving members may have changed. */
+        /**
+         * The names of the main store, the policy, the holds or the leaving members may have
+         * changed.
+         */
         void clusterChanged();
 
         /** The whole content is new. */
@@ -140,9 +143,11 @@ public final class CatalogStore implements Addition {
             listener.compared(Change.Wish.NOTHING);
         }
         int holds = content.holds().size();
+        Policy policy = content.policy();
         new CatalogRules(content, members.get()).apply(stamped.change(), serial);
         if (stamped.change() instanceof Change.Update
                 || stamped.change() instanceof Change.Leave
+                || !content.policy().equals(policy)
                 || content.holds().size() < holds) {
             listener.clusterChanged();
         }
@@ -194,6 +199,10 @@ public final class CatalogStore implements Addition {
 
     public synchronized @Nullable Keyspace get(long clusterId) {
         return content.get(clusterId);
+    }
+
+    public synchronized Policy policy() {
+        return content.policy();
     }
 
     public synchronized boolean isLeaving(long memberId) {

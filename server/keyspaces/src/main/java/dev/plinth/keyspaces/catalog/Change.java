@@ -58,6 +58,8 @@ public sealed interface Change {
     /** A member has this many entries on its disk, and its connections follow them. */
     record Confirm(long memberId, long serial) implements Change {}
 
+    record Decide(Policy.Decision decision) implements Change {}
+
     /** Changes nothing, but shows the others how many entries the proposer has applied. */
     record Compare(Wish wish) implements Change {}
 

@@ -6,7 +6,6 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -17,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The catalog in memory. Each change writes only the rows that it affects. Not thread-safe. */
 final class Content {
-    /** The oldest retired names are forgotten beyond this number. */
+    /** Beyond this number, the oldest retired names that no record has are forgotten. */
     static final int RETIRED_MAX = 4096;
 
     private static final String KEYSPACE = "keyspace/";
@@ -38,6 +37,7 @@ final class Content {
     private final Map<String, Long> retired = new TreeMap<>();
 
     private Address main = Address.NONE;
+    private Policy policy = Policy.NONE;
     private @Nullable Address retiredNames;
     private @Nullable Catalog published;
 
@@ -59,6 +59,7 @@ final class Content {
             keyspaces.put(keyspace.clusterId(), keyspace);
         } else if (key.equals(MAIN)) {
             main = in.address();
+            policy = in.policy();
         } else if (key.startsWith(LEAVING)) {
             long member = in.number();
             // After a restore, nobody is removing that member.
@@ -86,7 +87,8 @@ final class Content {
                             main,
                             leaving,
                             retiredNames,
-                            holds);
+                            holds,
+                            policy);
         }
         return published;
     }
@@ -99,7 +101,10 @@ final class Content {
     }
 
     boolean isEmpty() {
-        return keyspaces.isEmpty() && retired.isEmpty() && main.equals(Address.NONE);
+        return keyspaces.isEmpty()
+                && retired.isEmpty()
+                && main.equals(Address.NONE)
+                && policy.equals(Policy.NONE);
     }
 
     Collection<Keyspace> keyspaces() {
@@ -112,6 +117,10 @@ final class Content {
 
     Address main() {
         return main;
+    }
+
+    Policy policy() {
+        return policy;
     }
 
     Set<Long> leaving() {
@@ -154,7 +163,18 @@ final class Content {
 
     void setMain(Address address) {
         main = address;
-        write(MAIN, new Encoding.Out().address(address).bytes());
+        writeMain();
+    }
+
+    void setPolicy(Policy decided) {
+        if (!decided.equals(policy)) {
+            policy = decided;
+            writeMain();
+        }
+    }
+
+    private void writeMain() {
+        write(MAIN, new Encoding.Out().address(main).policy(policy).bytes());
     }
 
     void setLeaving(long member, boolean isLeaving) {
@@ -172,13 +192,22 @@ final class Content {
             write(key, new Encoding.Out().numbers(number).bytes());
             retiredNames = null;
         }
-        while (retired.size() > RETIRED_MAX) {
-            forget(
-                    Collections.min(
-                                    retired.entrySet(),
-                                    Comparator.comparingLong(Map.Entry::getValue))
-                            .getKey());
+    }
+
+    /**
+     * A forgotten name is admitted wherever strangers are, so only an operator's command calls
+     * this. A name that a deleted keyspace has stays, or that would happen when it expires.
+     */
+    void forgetOldestRetired() {
+        if (retired.size() <= RETIRED_MAX) {
+            return;
         }
+        Map<String, Long> unused = new TreeMap<>(retired);
+        keyspaces.values().forEach(each -> keys(each.address()).forEach(unused::remove));
+        unused.entrySet().stream()
+                .sorted(Map.Entry.comparingByValue())
+                .limit(Math.max(0, unused.size() - RETIRED_MAX))
+                .forEach(oldest -> forget(oldest.getKey()));
     }
 
     void reuse(Address names) {

@@ -16,7 +16,8 @@ import java.util.TreeSet;
 /**
  * The bytes of changes and rows. They begin with the format's number, followed by protobuf's
  * varints and strings without tags. A list begins with its size. Logs and databases contain these
- * bytes, so any difference needs a new number.
+ * bytes, so any difference needs a new number. Only fields at the end may be added, which earlier
+ * releases do not read.
  */
 final class Encoding {
     static final int FORMAT = 1;
@@ -61,6 +62,9 @@ final class Encoding {
                     case Change.Release it -> out.numbers(8, it.clusterId(), it.memberId());
                     case Change.Leave it -> out.numbers(9, it.memberId()).flag(it.isLeaving());
                     case Change.Compare it -> out.numbers(10).constant(it.wish());
+                    // Release 0.4.0 reads a comparison, and so does not count it as missed.
+                    case Change.Decide it ->
+                            out.numbers(10).constant(Change.Wish.NOTHING).constant(it.decision());
                     case Change.Copy it -> out.numbers(11).rows(it.rows()).flag(it.isBest());
                     case Change.Confirm it -> out.numbers(12, it.memberId(), it.serial());
                     case Change.Vote it ->
@@ -92,7 +96,12 @@ final class Encoding {
                     case 7 -> new Change.Expire(in.number(), in.number());
                     case 8 -> new Change.Release(in.number(), in.number());
                     case 9 -> new Change.Leave(in.number(), in.flag());
-                    case 10 -> new Change.Compare(in.constant(Change.Wish.values()));
+                    case 10 -> {
+                        Change.Wish wish = in.constant(Change.Wish.values());
+                        yield in.isAtEnd()
+                                ? new Change.Compare(wish)
+                                : new Change.Decide(in.constant(Policy.Decision.values()));
+                    }
                     case 11 -> new Change.Copy(in.rows(), in.flag());
                     case 12 -> new Change.Confirm(in.number(), in.number());
                     case 13 -> new Change.Vote(in.number(), in.number(), in.number());
@@ -185,6 +194,12 @@ final class Encoding {
                     .texts(address.clientNames());
         }
 
+        Out policy(Policy policy) {
+            return policy.equals(Policy.NONE)
+                    ? this
+                    : constant(policy.main()).constant(policy.olderMembers());
+        }
+
         private Out texts(Collection<String> texts) {
             numbers(texts.size());
             texts.forEach(this::text);
@@ -247,6 +262,17 @@ final class Encoding {
 
         Address address() throws IOException {
             return new Address((int) number(), texts(), texts());
+        }
+
+        boolean isAtEnd() throws IOException {
+            return in.isAtEnd();
+        }
+
+        Policy policy() throws IOException {
+            return isAtEnd()
+                    ? Policy.NONE
+                    : new Policy(
+                            constant(Policy.Main.values()), constant(Policy.OlderMembers.values()));
         }
 
         private List<String> texts() throws IOException {

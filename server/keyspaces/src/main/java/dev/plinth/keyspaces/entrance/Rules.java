@@ -35,14 +35,13 @@ public final class Rules {
     private final Set<String> retiredServerNames;
     private final Set<String> holds;
     private final boolean knowsServerNames;
-    private final boolean knowsClientNames;
+    private final boolean guardsMain;
 
     /**
      * @param memberUrls the client URLs of the members, whose hosts lead to the main store
      */
     public Rules(Catalog catalog, Collection<String> memberUrls) {
         Set<String> liveNames = new HashSet<>();
-        boolean hasClientNames = false;
         // An address belongs to the active keyspace, even if its predecessor or successor has it.
         for (Keyspace each : catalog.keyspaces().stream().sorted(BY_STATE).toList()) {
             Address address = each.address();
@@ -51,7 +50,6 @@ public final class Rules {
             }
             address.serverNames()
                     .forEach(name -> byServerName.putIfAbsent(Visitor.normal(name), each));
-            hasClientNames |= !address.clientNames().isEmpty();
             boolean isCurrent =
                     each.state() == State.DELETED
                             ? !liveNames.contains(each.name())
@@ -62,7 +60,7 @@ public final class Rules {
                 }
             }
         }
-        knowsClientNames = hasClientNames;
+        guardsMain = catalog.access().guardsMain();
         knowsServerNames = !byServerName.isEmpty() || !catalog.retired().serverNames().isEmpty();
         byServerName.remove("");
         mainClientNames = Set.copyOf(catalog.main().clientNames());
@@ -121,7 +119,7 @@ public final class Rules {
         if (retiredClientNames.contains(client)) {
             return new Choice.Refused(Refusal.NOT_ENTITLED);
         }
-        return knowsClientNames ? new Choice.Refused(Refusal.NOT_LISTED_FOR_MAIN) : Choice.MAIN;
+        return guardsMain ? new Choice.Refused(Refusal.NOT_LISTED_FOR_MAIN) : Choice.MAIN;
     }
 
     /** Whether it has chosen by something that not all members may lead to the same store yet. */
@@ -161,16 +159,22 @@ public final class Rules {
 
     /** Whether the main store admits only the client names that it lists. */
     boolean guardsMain() {
-        return knowsClientNames;
+        return guardsMain;
     }
 
     private Choice enter(@Nullable Keyspace keyspace, String client) {
         if (keyspace == null) {
             return new Choice.Refused(Refusal.UNKNOWN_NAME);
         }
+        return admits(keyspace, client)
+                ? new Choice.To(keyspace)
+                : new Choice.Refused(Refusal.NOT_ENTITLED);
+    }
+
+    /** Whether a certificate gives access to a keyspace, once its connection has chosen that. */
+    public boolean admits(Keyspace keyspace, String clientName) {
         List<String> listed = keyspace.address().clientNames();
-        boolean isEntitled = listed.isEmpty() ? !isTenant(client) : listed.contains(client);
-        return isEntitled ? new Choice.To(keyspace) : new Choice.Refused(Refusal.NOT_ENTITLED);
+        return listed.isEmpty() ? !isTenant(clientName) : listed.contains(clientName);
     }
 
     /**

@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.keyspaces.catalog.Route;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.server.backup.archive.Lineage;
@@ -94,6 +95,24 @@ final class Control implements KeyspaceControl {
                                                         + String.join(
                                                                 ", and ", survey.silences()))))
                 .thenCompose(_ -> confirmed(after.equals(before) ? Address.NONE : after));
+    }
+
+    @Override
+    public CompletionStage<Void> decide(Policy.Decision decision) {
+        Change change = new Change.Decide(decision);
+        if (!decision.restricts() || desk.store().policy().refusesOlderMembers()) {
+            return change(change);
+        }
+        return Survey.make(desk.main(), desk.host().peers(), 0)
+                .thenApply(survey -> survey.olderOrSilent(desk.main()))
+                .thenCompose(older ->
+                        older.isEmpty()
+                                ? change(change)
+                                : CompletableFuture.failedStage(
+                                        RefusedException.unmapped(
+                                                "all members must follow this restriction, but "
+                                                        + String.join(", and ", older)
+                                                        + "; upgrade, start or remove such a member first")));
     }
 
     /** Completes when clients can use an address. */

@@ -60,11 +60,17 @@ final class Disposal {
                         files = Files.GONE;
                         chores.report(null);
                     });
-        } else if (keyspace.seats().containsKey(desk.memberId())
-                || keyspace.seats().keySet().stream()
-                        .noneMatch(desk.main().members().members()::containsKey)) {
+        } else if (holdsRecord(keyspace)
+                && !desk.store().catalog().access().needsRecordOf(keyspace)) {
+            // A record stays while one member holds it, and so also on members of release 0.4.0.
             chores.propose(new Change.Release(clusterId, desk.memberId()));
         }
+    }
+
+    private boolean holdsRecord(Keyspace keyspace) {
+        return keyspace.seats().containsKey(desk.memberId())
+                || keyspace.seats().keySet().stream()
+                        .noneMatch(desk.main().members().members()::containsKey);
     }
 
     /** One clock that is far ahead must not cost all members their files. */

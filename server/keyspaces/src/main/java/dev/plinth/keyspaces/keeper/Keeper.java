@@ -48,6 +48,7 @@ public final class Keeper implements Agent {
 
     private final Desk desk;
     private final Confirmations confirmations;
+    private final UpgradeWatch upgrades;
     private final Control control;
     private final Map<Long, Tender> tenders = new TreeMap<>();
     private final Set<Long> due = new LinkedHashSet<>();
@@ -71,6 +72,7 @@ public final class Keeper implements Agent {
                         new Comparisons(kept, host.peers(), turns, host.clock(), host.log()),
                         due::add);
         confirmations = new Confirmations(desk);
+        upgrades = new UpgradeWatch(desk);
         control = new Control(desk, confirmations, this::tender);
         turns.post(this::lookAtAll);
         turns.post(this::listFiles);
@@ -110,6 +112,7 @@ public final class Keeper implements Agent {
         if (!isStopping) {
             desk.comparisons().turn(batch.kinds());
             confirmations.turn();
+            upgrades.turn(batch.kinds());
         }
         boolean isCurrent = desk.comparisons().isCurrent();
         if (isCurrent != wasCurrent || !batch.kinds().isEmpty()) {

@@ -37,6 +37,7 @@ public final class KeptKeyspaces implements LocalKeyspaces {
     private final Map<Long, String> troubles = new ConcurrentHashMap<>();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
+    private volatile List<String> olderMembers = List.of();
     private volatile Supplier<CompletionStage<Void>> ports =
             () -> CompletableFuture.completedStage(null);
 
@@ -89,6 +90,15 @@ public final class KeptKeyspaces implements LocalKeyspaces {
     }
 
     @Override
+    public List<String> olderMembers() {
+        return olderMembers;
+    }
+
+    void setOlderMembers(List<String> found) {
+        olderMembers = List.copyOf(found);
+    }
+
+    @Override
     public CompletionStage<Void> setLeaving(long memberId, boolean isLeaving) {
         return change(new Change.Leave(memberId, isLeaving));
     }
@@ -130,6 +140,7 @@ public final class KeptKeyspaces implements LocalKeyspaces {
                 main.clusterId(),
                 store.serial(),
                 clock.wallMillis(),
+                /* followsPolicy= */ true,
                 replica != null && serves ? groups.apply(replica) : null);
     }
 

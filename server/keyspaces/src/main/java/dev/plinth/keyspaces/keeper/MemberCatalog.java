@@ -90,6 +90,11 @@ public final class MemberCatalog {
         return events;
     }
 
+    /** Whether the cluster keeps etcd and Plinth up to 0.4.0 out. Any thread. */
+    public boolean refusesOlderMembers() {
+        return store.policy().refusesOlderMembers();
+    }
+
     /** Whether the member needs a {@link Keeper}. Any thread. */
     public boolean needsKeeper() {
         return !store.isUnused() || events.isAsked();

@@ -15,16 +15,23 @@ import org.jspecify.annotations.Nullable;
  * @param clusterId that of its main store
  * @param serial how many entries its copy of the catalog has seen
  * @param wallMillis what its clock shows
+ * @param followsPolicy false for release 0.4.0
  * @param group null unless a replica of the keyspace in question serves there
  */
 public record Report(
-        long memberId, long clusterId, long serial, long wallMillis, @Nullable Group group) {
+        long memberId,
+        long clusterId,
+        long serial,
+        long wallMillis,
+        boolean followsPolicy,
+        @Nullable Group group) {
     public String toJson() {
         JsonObject json = new JsonObject();
         json.addProperty("member", MemberIds.text(memberId));
         json.addProperty("cluster", MemberIds.text(clusterId));
         json.addProperty("serial", serial);
         json.addProperty("time", wallMillis);
+        json.addProperty("policy", followsPolicy);
         if (group != null) {
             json.addProperty("replica", MemberIds.text(group.replicaId()));
             json.addProperty("leader", MemberIds.text(group.leaderId()));
@@ -59,6 +66,7 @@ public record Report(
                     id(json.get("cluster")),
                     json.get("serial").getAsLong(),
                     json.get("time").getAsLong(),
+                    json.has("policy") && json.get("policy").getAsBoolean(),
                     group);
         } catch (RuntimeException _) {
             // Gson has a different exception for each way in which a field can be wrong.

@@ -9,6 +9,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -68,6 +69,21 @@ record Survey(List<Report> reports, List<String> silences) {
         return new Survey(
                 Stream.concat(reports.stream(), more.reports.stream()).toList(),
                 Stream.concat(silences.stream(), more.silences.stream()).toList());
+    }
+
+    /** Describes each member that is not known to follow the catalog's policy. */
+    List<String> olderOrSilent(MainStore main) {
+        Set<Long> older =
+                reports.stream()
+                        .filter(report -> !report.followsPolicy())
+                        .map(Report::memberId)
+                        .collect(Collectors.toSet());
+        return Stream.concat(
+                        main.members().list().stream()
+                                .filter(member -> older.contains(member.id()))
+                                .map(member -> describe(member) + " runs Plinth 0.4.0"),
+                        silences.stream())
+                .toList();
     }
 
     private Stream<Group> groups() {

@@ -2,6 +2,7 @@ package dev.plinth.keyspaces.local;
 
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Policy;
 import java.nio.file.Path;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +29,11 @@ public interface KeyspaceControl {
 
     /** Changes a keyspace, or the names of the main store, unless its address has changed since. */
     CompletionStage<Void> update(String name, Address before, Address after, long quotaBytes);
+
+    /**
+     * Changes the policy. A restriction needs all members, unless older ones are refused already.
+     */
+    CompletionStage<Void> decide(Policy.Decision decision);
 
     CompletionStage<Void> delete(long clusterId, long keepMillis);
 

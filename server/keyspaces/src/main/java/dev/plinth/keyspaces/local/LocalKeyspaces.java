@@ -6,6 +6,7 @@ import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.util.Collection;
+import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +23,14 @@ public interface LocalKeyspaces {
     /** Which part of an address waits for which members, for an operator; null if none does. */
     default @Nullable String holdOn(Address address) {
         return null;
+    }
+
+    /**
+     * While the catalog {@linkplain dev.plinth.keyspaces.catalog.AccessRules#awaitsUpgrade awaits
+     * an upgrade}: for an operator, each member that was in the way when they were last asked.
+     */
+    default List<String> olderMembers() {
+        return List.of();
     }
 
     /** The members of the cluster, as the main store knows them here. */

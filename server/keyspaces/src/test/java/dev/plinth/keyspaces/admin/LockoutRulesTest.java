@@ -2,20 +2,25 @@ package dev.plinth.keyspaces.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.keyspaces.entrance.Choice;
 import dev.plinth.keyspaces.entrance.Rules;
 import dev.plinth.keyspaces.entrance.Visitor;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.state.result.RefusedException;
+import io.netty.channel.unix.DomainSocketAddress;
 import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
 class LockoutRulesTest {
@@ -76,6 +81,74 @@ class LockoutRulesTest {
                         "--add-client-name admin --add-client-name 'a b; c'\\''s' --add-client-name kube\n");
     }
 
+    /** Adds the names that a message tells the operator to add. */
+    private static Catalog following(String message, Catalog catalog) {
+        Address names = new Address(0, named("server", message), named("client", message));
+        assertThat(names).as(message).isNotEqualTo(Address.NONE);
+        return catalog.withMain(MainAccess.union(catalog.main(), names));
+    }
+
+    private static List<String> named(String kind, String message) {
+        return Pattern.compile("--add-" + kind + "-name (\\S+)")
+                .matcher(message)
+                .results()
+                .map(match -> match.group(1))
+                .toList();
+    }
+
+    private static String refusal(ThrowingCallable change) {
+        return String.valueOf(catchThrowableOfType(RefusedException.class, change).getMessage());
+    }
+
+    @Test
+    void listingTheNamesOfTheComplaintKeepsAllClientsIn() throws RefusedException {
+        String complaint = rules(Catalog.EMPTY, "admin", "kube").ofKeyspace(SHOP).complaint();
+        Catalog listed = following(complaint, Catalog.EMPTY);
+        assertThat(rules(Catalog.EMPTY, "admin", "kube").ofMain(listed).shutOut()).isEmpty();
+        assertThat(rules(listed, "admin", "kube").ofKeyspace(SHOP).shutOut()).isEmpty();
+    }
+
+    @Test
+    void aTenantThatCallsCanBeGivenBothStores_orUseAnotherCertificate() throws RefusedException {
+        Catalog both =
+                following(
+                        refusal(() -> rules(Catalog.EMPTY, "shop").ofKeyspace(SHOP)),
+                        Catalog.EMPTY);
+        assertThat(rules(both, "shop").ofKeyspace(SHOP).shutOut()).isEmpty();
+
+        Address onlyName = new Address(0, List.of(), List.of("shop"));
+        Keyspace byName =
+                new Keyspace("shop", 7, Keyspace.State.ACTIVE, onlyName, 0, 1, Map.of(), 0);
+        assertThat(refusal(() -> rules(Catalog.EMPTY, "shop").ofKeyspace(byName)))
+                .endsWith("connect with another one");
+        assertThat(rules(Catalog.EMPTY, "admin").ofKeyspace(byName).shutOut()).isEmpty();
+    }
+
+    @Test
+    void aCallerWithoutACertificateSucceedsThroughAUnixSocket() throws RefusedException {
+        LockoutRules plain = rules(Catalog.EMPTY, "");
+        assertThat(refusal(() -> plain.ofKeyspace(SHOP))).contains("unix://");
+        Origin socket = Origin.of(new DomainSocketAddress("own.sock"), "");
+        LockoutRules local =
+                new LockoutRules(
+                        Catalog.EMPTY, plain.memberHosts(), plain.doors(), socket, List.of(""));
+        assertThat(local.ofKeyspace(SHOP).narrows()).isTrue();
+        assertThat(
+                        new Rules(Catalog.EMPTY.with(SHOP), List.of())
+                                .choose(new Visitor(0, "", "", true)))
+                .isEqualTo(Choice.MAIN);
+    }
+
+    @Test
+    void closingTheMainStoreSucceedsOnceItListsTheCaller() throws RefusedException {
+        Catalog closed = Catalog.EMPTY.with(Policy.NONE.after(Policy.Decision.ADMIT_LISTED));
+        Catalog listed =
+                following(refusal(() -> rules(Catalog.EMPTY, "admin").ofMain(closed)), closed);
+        MainAccess access = rules(Catalog.EMPTY, "admin", "kube").ofMain(listed);
+        assertThat(access.narrows()).isTrue();
+        assertThat(access.shutOut()).containsExactly(new Doors.Names("", "kube"));
+    }
+
     @Test
     void theCallerIsNeverLockedOut() {
         assertThatThrownBy(() -> rules(Catalog.EMPTY, "shop").ofKeyspace(SHOP))
@@ -89,7 +162,12 @@ class LockoutRulesTest {
                         Set.of());
         assertThatThrownBy(() ->
                         rules(strict, "admin")
-                                .ofMain(new Address(0, List.of("db.example"), List.of("other"))))
+                                .ofMain(
+                                        strict.withMain(
+                                                new Address(
+                                                        0,
+                                                        List.of("db.example"),
+                                                        List.of("other")))))
                 .hasMessageContainingAll("lock you out", "--add-client-name admin");
     }
 }

@@ -346,6 +346,8 @@ class CatalogStoreTest {
 
     @Test
     void oldestRetiredNamesAreForgotten() throws RefusedException {
+        active("deleted", 11, clients("kept"));
+        apply(new Change.Delete(11, 100, false));
         Address before = clients("first");
         active("shop", 10, before);
         for (int round = 0; round < 43; round++) {
@@ -359,9 +361,39 @@ class CatalogStoreTest {
             before = next;
         }
         List<String> retired = store.catalog().retired().clientNames();
-        assertEquals(Content.RETIRED_MAX, retired.size());
+        assertEquals(Content.RETIRED_MAX + 1, retired.size());
         assertFalse(retired.contains("first"));
         assertTrue(retired.contains("c4199"));
+        assertTrue(retired.contains("kept"));
+    }
+
+    /** Release 0.4.0 reads a row up to the end of its address. */
+    @Test
+    void policyFollowsTheNamesOfTheMainStoreInTheirRow() throws RefusedException {
+        apply(new Change.Update("main", Address.NONE, clients("a"), 0));
+        assertEquals("010000010161", hex(requireNonNull(rows.all().get("main"))));
+        active("shop", 10, SHOP);
+        apply(new Change.Decide(Policy.Decision.REFUSE_OLDER_MEMBERS));
+        assertEquals("0100000101610101", hex(requireNonNull(rows.all().get("main"))));
+        assertEquals("[UNDECIDED, LISTED, ALL]", List.of(Policy.Main.values()).toString());
+        assertEquals(
+                "[UNDECIDED, REFUSED, ALLOWED]", List.of(Policy.OlderMembers.values()).toString());
+        assertEquals(
+                "[ADMIT_LISTED, ADMIT_ALL, REFUSE_OLDER_MEMBERS, ALLOW_OLDER_MEMBERS]",
+                List.of(Policy.Decision.values()).toString());
+    }
+
+    @Test
+    void mainStoreOpensOnlyWithoutTenants_andClosesWithTheNextOne() throws RefusedException {
+        Change admitAll = new Change.Decide(Policy.Decision.ADMIT_ALL);
+        active("shop", 10, SHOP);
+        apply(new Change.Decide(Policy.Decision.REFUSE_OLDER_MEMBERS));
+        refused("as \"shop\" does; first delete", admitAll);
+        apply(DELETE, admitAll);
+        assertFalse(store.catalog().access().guardsMain());
+        assertFalse(store.policy().refusesOlderMembers());
+        apply(UNDELETE, DELETE);
+        assertTrue(store.catalog().access().guardsMain());
     }
 
     @Test
@@ -410,6 +442,7 @@ class CatalogStoreTest {
         changes.put("0c0102", new Change.Confirm(1, 2));
         changes.put("0d010203", new Change.Vote(1, 2, 3));
         changes.put("0a01", new Change.Compare(Change.Wish.COMPARISON));
+        changes.put("0a0002", new Change.Decide(Policy.Decision.REFUSE_OLDER_MEMBERS));
         changes.put("0a02", new Change.Compare(Change.Wish.COPY));
         changes.put(
                 "0b01016b017600",

@@ -173,8 +173,7 @@ final class FakeCluster implements Clock {
                     response.complete(
                             each.isOld
                                     ? new Peers.Response(404, "404 page not found")
-                                    : new Peers.Response(
-                                            200, each.up().kept.report(keyspace).toJson()));
+                                    : each.report(keyspace));
                 }
             }
             response.completeExceptionally(new IOException("connection refused"));

@@ -39,7 +39,7 @@ final class FakeMember {
                         new Keeper.Host(
                                 files,
                                 files,
-                                cluster::ask,
+                                this::ask,
                                 jobs::add,
                                 2,
                                 repairsItself,
@@ -53,6 +53,12 @@ final class FakeMember {
         final int announcement = cluster.entries.size();
 
         boolean isAwake = true;
+
+        /** Release 0.4.0 decides nothing, so it must not see that all others are new. */
+        private CompletionStage<Peers.Response> ask(String url, long keyspace) {
+            return cluster.ask(url, keyspace)
+                    .thenApply(response -> ignoresPolicy ? withoutPolicy(response) : response);
+        }
 
         @Override
         public long memberId() {
@@ -108,6 +114,9 @@ final class FakeMember {
 
     /** Whether it runs a release without keyspaces. */
     boolean isOld;
+
+    /** Whether it reports like release 0.4.0, which ignores the policy. */
+    boolean ignoresPolicy;
 
     /** Whether it gets no entries, although it responds to questions. */
     boolean isCutOff;
@@ -176,6 +185,16 @@ final class FakeMember {
 
     KeyspaceControl control() {
         return up().keeper.control();
+    }
+
+    Peers.Response report(long clusterId) {
+        Peers.Response response = new Peers.Response(200, up().kept.report(clusterId).toJson());
+        return ignoresPolicy ? withoutPolicy(response) : response;
+    }
+
+    private static Peers.Response withoutPolicy(Peers.Response response) {
+        return new Peers.Response(
+                response.status(), response.text().replace(",\"policy\":true", ""));
     }
 
     String trouble(long clusterId) {

@@ -116,10 +116,12 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
                 .describe(
                         """
                         Changes a keyspace, or the names that lead to the main store. What no flag names stays as it is.
+                        It prints who gains access to which store.
 
                           plinth ctl keyspace update events --quota 8GiB
                           plinth ctl keyspace update shop --add-client-name shop-backup
                           plinth ctl keyspace update main --add-client-name prometheus
+                          plinth ctl keyspace update main --admit listed
                         """)
                 .flags(
                         Flag.count("port", 0, "its own port; 0 for none"),
@@ -129,6 +131,14 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
                         Flag.texts("client-name", "", "replace all client names; \"\" for none"),
                         Flag.texts("add-client-name", "", "add a client name"),
                         Flag.texts("remove-client-name", "", "remove a client name"),
+                        Flag.text(
+                                "admit",
+                                "",
+                                "listed: only its client names; all: every client that no keyspace lists or has listed"),
+                        Flag.text(
+                                "older-members",
+                                "",
+                                "for main: allow or refuse members that run etcd or Plinth up to 0.4.0, where tenants can reach it"),
                         Flag.text("quota", "", "size of its database at which writes stop"),
                         FORCE);
     }

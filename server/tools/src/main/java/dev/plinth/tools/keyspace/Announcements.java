@@ -10,6 +10,7 @@ import dev.plinth.tools.insight.Layout;
 import dev.plinth.tools.text.Console;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -22,7 +23,8 @@ record Announcements(Console console, Layout layout) {
             Address addedToMain,
             @Nullable KeyspaceEntry former,
             @Nullable String formerFiles,
-            boolean isStarting) {}
+            boolean isStarting,
+            List<String> gains) {}
 
     /**
      * @param showsAccess whether to say how clients connect
@@ -46,7 +48,8 @@ record Announcements(Console console, Layout layout) {
                                     added,
                                     former,
                                     outcome.formerFiles(),
-                                    outcome.isStarting())));
+                                    outcome.isStarting(),
+                                    outcome.gains())));
             return;
         }
         List<String> lines = new ArrayList<>(List.of(sentence));
@@ -70,6 +73,7 @@ record Announcements(Console console, Layout layout) {
             lines.add(
                     "The main store now admits only listed names. List those of its other clients with plinth ctl keyspace update main.");
         }
+        lines.addAll(outcome.gains());
         if (former != null) {
             lines.add(
                     "Each member keeps the %sfiles until %s; on this one they are in %s."
@@ -90,11 +94,14 @@ record Announcements(Console console, Layout layout) {
         lines.forEach(line -> console.println(Layout.safe(line)));
     }
 
-    void printMain(Address main) {
+    void printMain(Address main, Outcome outcome) {
         console.println(
                 layout == Layout.JSON
                         ? Layout.json(main)
                         : Layout.safe("The main store has " + names(main) + "."));
+        // The document is only the list of names.
+        Consumer<String> out = layout == Layout.JSON ? console::error : console::println;
+        outcome.gains().stream().map(Layout::safe).forEach(out);
     }
 
     private static List<String> access(Address address, List<String> endpoints) {

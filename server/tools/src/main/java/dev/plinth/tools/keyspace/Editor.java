@@ -12,6 +12,7 @@ import dev.plinth.keyspaces.admin.ReplicaReport;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.ParsedFlags;
@@ -117,8 +118,7 @@ final class Editor {
                 }
                 announcements.print(
                         "Keyspace " + name + " exists already.",
-                        new Outcome(
-                                report.member(), MainAccess.UNCHANGED, entry, null, null, false),
+                        Outcome.unchanged(report.member(), MainAccess.UNCHANGED, entry),
                         report.members(),
                         true);
                 return true;
@@ -132,9 +132,11 @@ final class Editor {
 
     void update() throws CommandFailure, ToolFailure, CallFailure, RefusedException {
         boolean isMain = name.equals(Catalog.MAIN);
-        if (Stream.of("port", "quota", "server-name", "client-name")
-                .flatMap(flag -> Stream.of(flag, "add-" + flag, "remove-" + flag))
-                .noneMatch(flags::isGiven)) {
+        List<Policy.Decision> decisions = input.decisions();
+        if (decisions.isEmpty()
+                && Stream.of("port", "quota", "server-name", "client-name")
+                        .flatMap(flag -> Stream.of(flag, "add-" + flag, "remove-" + flag))
+                        .noneMatch(flags::isGiven)) {
             throw new CommandFailure("no flag says what to change");
         }
         if (isMain && (flags.isGiven("port") || flags.isGiven("quota"))) {
@@ -144,21 +146,27 @@ final class Editor {
         long quota = flags.isGiven("quota") ? input.quotaBytes() : 0;
         Response<MemberReport> first = first();
         MemberReport report = first.document();
+        if (isMain && !decisions.isEmpty() && report.access() == null) {
+            throw ToolFailure.error(
+                    first.endpoint()
+                            + " runs Plinth 0.4.0, which knows neither --admit nor --older-members; upgrade it first");
+        }
         Address before = report.main();
         if (!isMain) {
             KeyspaceEntry entry = Lookup.live(report.keyspaces(), name, "");
             before = entry.address();
             quota = quota == 0 ? entry.quotaBytes() : quota;
         }
-        Address after = input.address(before);
-        Change change = change(Action.UPDATE, "", new Change.Settings(before, after, quota), 0);
+        Address after = isMain ? input.address(before) : input.ofKeyspace(before);
+        Change change =
+                change(Action.UPDATE, "", new Change.Settings(before, after, quota, decisions), 0);
         Proposal proposal = new Proposal(run, members, first);
-        if (!after.equals(before)) {
+        if (!after.equals(before) || !decisions.isEmpty()) {
             proposal.check(change);
         }
         Outcome outcome = proposal.make(change);
         if (isMain) {
-            announcements.printMain(after);
+            announcements.printMain(after, outcome);
         } else {
             announcements.print("Updated keyspace " + name + ".", outcome, report.members(), true);
             aftercare.warnOfClosedPort(before, outcome);
@@ -198,7 +206,8 @@ final class Editor {
                 outcome.keyspace(),
                 null,
                 null,
-                outcome.isStarting());
+                outcome.isStarting(),
+                outcome.gains());
     }
 
     void undelete() throws CommandFailure, ToolFailure, CallFailure {

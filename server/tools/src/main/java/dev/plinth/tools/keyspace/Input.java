@@ -1,6 +1,7 @@
 package dev.plinth.tools.keyspace;
 
 import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Policy.Decision;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.ParsedFlags;
@@ -91,6 +92,46 @@ record Input(ParsedFlags flags) {
                 flags.isGiven("port") ? flags.count("port", 0, PORT_MAX) : before.port(),
                 edited("server-name", before.serverNames()),
                 edited("client-name", before.clientNames()));
+    }
+
+    /** What {@code --admit} and {@code --older-members} ask for. */
+    List<Decision> decisions() throws CommandFailure {
+        List<Decision> decisions = new ArrayList<>();
+        if (flags.isGiven("admit")) {
+            decisions.add(
+                    switch (flags.text("admit")) {
+                        case "listed" -> Decision.ADMIT_LISTED;
+                        case "all" -> Decision.ADMIT_ALL;
+                        default -> throw invalid("admit", "expected listed or all");
+                    });
+        }
+        if (flags.isGiven("older-members")) {
+            decisions.add(
+                    switch (flags.text("older-members")) {
+                        case "refuse" -> Decision.REFUSE_OLDER_MEMBERS;
+                        case "allow" -> Decision.ALLOW_OLDER_MEMBERS;
+                        default -> throw invalid("older-members", "expected allow or refuse");
+                    });
+        }
+        return decisions;
+    }
+
+    /** Like {@link #address}. A keyspace admits all clients by having no client names. */
+    Address ofKeyspace(Address before) throws CommandFailure {
+        if (flags.isGiven("older-members")) {
+            throw invalid("older-members", "it concerns the whole cluster, so update main");
+        }
+        Address after = address(before);
+        if (decisions().contains(Decision.ADMIT_LISTED) && after.clientNames().isEmpty()) {
+            throw invalid("admit", "the keyspace needs a --client-name");
+        }
+        if (!decisions().contains(Decision.ADMIT_ALL)) {
+            return after;
+        }
+        if (!names("client-name").isEmpty() || !names("add-client-name").isEmpty()) {
+            throw invalid("admit", "a keyspace that admits all clients has no client names");
+        }
+        return new Address(after.port(), after.serverNames(), List.of());
     }
 
     private List<String> edited(String flag, List<String> before) throws CommandFailure {

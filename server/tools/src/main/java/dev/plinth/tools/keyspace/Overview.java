@@ -24,13 +24,15 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** {@code keyspace list} and {@code keyspace status}. */
 record Overview(Invocation run, Members members, Layout layout) {
     private static final String NONE = "-";
     private static final int NAMES_MAX = 5;
 
-    private record Listing(List<JsonObject> keyspaces, Address main) {}
+    private record Listing(
+            List<JsonObject> keyspaces, Address main, MemberReport.@Nullable Access access) {}
 
     private record Statuses(List<KeyspaceStatus> keyspaces) {}
 
@@ -48,7 +50,8 @@ record Overview(Invocation run, Members members, Layout layout) {
                             Layout.json(
                                     new Listing(
                                             shown.stream().map(Overview::json).toList(),
-                                            report.main())));
+                                            report.main(),
+                                            report.access())));
             return;
         }
         List<List<String>> rows = new ArrayList<>();
@@ -69,6 +72,14 @@ record Overview(Invocation run, Members members, Layout layout) {
                             state));
         }
         draw(List.of("NAME", "ID", "PORT", "SERVER NAMES", "CLIENT NAMES", "QUOTA", "STATE"), rows);
+        MemberReport.Access access = report.access();
+        if (access != null
+                && !access.mainAdmitsOnlyListed()
+                && !report.main().clientNames().isEmpty()) {
+            run.warn(
+                    "the main store also admits clients that it does not list; plinth ctl keyspace"
+                            + " update main --admit listed ends that");
+        }
     }
 
     /** A script that waits for the state ACTIVE must not take a missing keyspace for one. */

@@ -9,6 +9,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.keyspaces.entrance.Choice;
 import dev.plinth.keyspaces.entrance.Rules;
 import dev.plinth.keyspaces.entrance.Visitor;
@@ -89,7 +90,7 @@ final class FakeCluster implements AutoCloseable {
                         1,
                         Map.of(),
                         keepUntil));
-        catalog = new Catalog(all, catalog.main(), Set.of());
+        catalog = new Catalog(all, catalog.main(), Set.of()).with(catalog.policy());
     }
 
     private CompletionStage<Void> mark(long clusterId, State state, long keepUntil) {
@@ -258,10 +259,16 @@ final class FakeCluster implements AutoCloseable {
         public CompletionStage<Void> update(
                 String name, Address before, Address after, long quotaBytes) {
             if (name.equals(Catalog.MAIN)) {
-                catalog = new Catalog(catalog.keyspaces(), after, Set.of());
+                catalog = catalog.withMain(after);
             } else {
                 put(named(name), State.ACTIVE, after, quotaBytes, 0);
             }
+            return CompletableFuture.completedStage(null);
+        }
+
+        @Override
+        public CompletionStage<Void> decide(Policy.Decision decision) {
+            catalog = catalog.with(catalog.policy().after(decision));
             return CompletableFuture.completedStage(null);
         }
 

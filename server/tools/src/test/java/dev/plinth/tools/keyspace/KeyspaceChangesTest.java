@@ -55,6 +55,7 @@ class KeyspaceChangesTest extends OnFakeCluster {
                         "create a --server-name https://a.db.example", "not a URL",
                         "create a --port 1 --to-time now", "--to-time needs --from",
                         "delete a --keep soon", "such as 0, 30m, 24h or 7d",
+                        "update a --admit some", "expected listed or all",
                         "update a", "no flag says what to change",
                         "update main --quota 1GiB", "--quota-backend-bytes",
                         "restore a --from x --bump-revision 0", "expected 1 to")
@@ -123,6 +124,39 @@ class KeyspaceChangesTest extends OnFakeCluster {
         keyspace("create blog --client-name blog");
         keyspace("update events --port 3002");
         keyspace("create empty --client-name shop --force");
+    }
+
+    @Test
+    void onlyAnExplicitFlagOpensAKeyspace() {
+        assertThat(keyspace("create shop --port 3000 --client-name api"))
+                .contains("Client name api gains access to keyspace shop.");
+        assertThat(failing("update shop --remove-client-name api --force"))
+                .contains("replace their names with --client-name", "--admit all");
+        assertThat(keyspace("update shop --client-name nobody")).doesNotContain("Every client");
+        assertThat(failing("update shop --admit all")).contains("would open the main store");
+
+        keyspace("update main --admit listed --older-members refuse");
+        assertThat(keyspace("update shop --remove-client-name nobody --admit all"))
+                .containsPattern("Every client .* gains access to keyspace shop")
+                .doesNotContain("the main store");
+    }
+
+    @Test
+    void openingTheMainStoreSaysWhoGainsIt() {
+        keyspace("create shop --client-name api");
+        keyspace("create events --port 3000");
+        assertThat(keyspace("update main --add-client-name admin"))
+                .contains("Client name admin gains access to the main store.");
+        assertThat(keyspace("update main --older-members allow")).contains("including tenants");
+        assertThat(failing("update main --admit all")).contains("as \"shop\" does");
+
+        keyspace("delete shop --confirm shop");
+        assertThat(ctl("keyspace list").err()).isEmpty();
+        assertThat(keyspace("update main --admit all"))
+                .containsPattern("Every client .* gains access to the main store");
+        assertThat(ctl("keyspace list").err()).contains("--admit listed");
+        second.visitors.add(new Visitor(0, "", "kube", false));
+        assertThat(failing("update main --admit listed")).contains("--add-client-name kube");
     }
 
     @Test

@@ -1,0 +1,90 @@
+package dev.plinth.keyspaces;
+
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.storage.MarkFile;
+import java.io.IOException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps older programs from starting on the data directory while the cluster refuses them. The
+ * other members cannot do that if there are none, or if all are replaced at once. Any thread.
+ */
+final class DirectoryFence implements AutoCloseable {
+    private static final String TEXT =
+            """
+            This file keeps etcd and Plinth up to 0.4.0 from starting on this directory, because tenants
+            of its keyspaces could then reach the main store. To allow that, run
+              plinth ctl keyspace update main --older-members allow
+            or delete this file while the member is stopped.\
+            """;
+
+    private final MarkFile mark;
+    private final BooleanSupplier isWanted;
+    private final Executor background;
+    private final Log log;
+    private final AtomicBoolean isDue = new AtomicBoolean();
+
+    /** Null while that is unknown. */
+    private volatile @Nullable Boolean isSet;
+
+    // Guarded by this.
+    private boolean hasWarned;
+    private boolean isClosed;
+
+    DirectoryFence(MarkFile mark, BooleanSupplier isWanted, Executor background, Log log) {
+        this.mark = mark;
+        this.isWanted = isWanted;
+        this.background = background;
+        this.log = log;
+    }
+
+    /** Call this after each change of the catalog. It does not block. */
+    void followSoon() {
+        if (!isInLine() && !isDue.getAndSet(true)) {
+            try {
+                background.execute(this::follow);
+            } catch (RejectedExecutionException _) {
+                // The member is stopping, and follows at its next start.
+            }
+        }
+    }
+
+    private boolean isInLine() {
+        return Boolean.valueOf(isWanted.getAsBoolean()).equals(isSet);
+    }
+
+    /** A failure does not stop the member, whose peers still keep older programs out. */
+    synchronized void follow() {
+        isDue.set(false);
+        try {
+            while (!isClosed && !isInLine()) {
+                boolean wanted = isWanted.getAsBoolean();
+                isSet = null;
+                if (!wanted) {
+                    mark.clear();
+                } else if (hasWarned || !mark.isSet()) {
+                    mark.set(TEXT);
+                }
+                isSet = wanted;
+                hasWarned = false;
+            }
+        } catch (IOException e) {
+            if (!hasWarned) {
+                hasWarned = true;
+                log.warn(
+                        "cannot update the file that keeps older programs off the data directory",
+                        "error",
+                        String.valueOf(e.getMessage()));
+            }
+        }
+    }
+
+    @Override
+    public synchronized void close() {
+        isClosed = true;
+    }
+}

@@ -1,0 +1,49 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Policy;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.List;
+
+/**
+ * Keeps an update from opening a store to clients that the operator has not asked for.
+ *
+ * @param olderMembers the members for whose upgrade the policy waits
+ */
+record OpeningRules(Catalog now, List<Policy.Decision> decisions, List<String> olderMembers) {
+    /** A keyspace without client names admits strangers, so removing the last one opens it. */
+    void checkKeyspace(Keyspace keyspace, Address after) throws RefusedException {
+        if (keyspace.address().clientNames().isEmpty() || !after.clientNames().isEmpty()) {
+            return;
+        }
+        if (!decisions.contains(Policy.Decision.ADMIT_ALL)) {
+            throw RefusedException.unmapped(
+                    ("nothing was changed: without client names, keyspace %s would admit every client"
+                                    + " that no keyspace lists or has listed. To shut its clients out,"
+                                    + " replace their names with --client-name, or delete it. To open"
+                                    + " it, repeat this command with --admit all")
+                            .formatted(keyspace.name()));
+        }
+        if (now.access().isLastGuardOfMain(keyspace)) {
+            throw RefusedException.unmapped(
+                    "nothing was changed: without this keyspace's client names, a member of release"
+                            + " 0.4.0 would open the main store to every client"
+                            + (olderMembers.isEmpty()
+                                    ? ", and the members have yet to confirm their release; try again"
+                                    : ", and "
+                                            + String.join(", and ", olderMembers)
+                                            + "; upgrade, start or remove such a member first"));
+        }
+    }
+
+    /** The catalog after an update of the main store. */
+    Catalog ofMain(Address after) throws RefusedException {
+        Catalog next = now.withMain(after);
+        for (Policy.Decision decision : decisions) {
+            next = next.with(next.access().decide(decision));
+        }
+        return next;
+    }
+}
