@@ -54,7 +54,7 @@ public final class WebConsole implements Site {
     }
 
     private static Asset asset(String name, String type) throws IOException {
-        try (InputStream in = WebConsole.class.getResourceAsStream("/console/" + name)) {
+        try (InputStream in = WebConsole.class.getResourceAsStream("console/" + name)) {
             if (in == null) {
                 throw new IOException("the program lacks console/" + name);
             }
