@@ -25,7 +25,14 @@
       <groupId>dev.plinth</groupId>
       <artifactId>plinth-testing</artifactId>
       <version>${plinth.version}</version>
+      <classifier>shaded-without-client</classifier>
       <scope>test</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>

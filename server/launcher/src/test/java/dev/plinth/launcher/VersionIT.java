@@ -54,6 +54,7 @@ class VersionIT {
     void chartAndSamplesFollow() throws IOException {
         assertThat(read("server/dist/helm/plinth/Chart.yaml").lines())
                 .contains("version: " + version, "appVersion: " + tag);
+        assertThat(read("docs/libraries/testing.md")).contains("<version>" + version + "<");
         for (String sample : new String[] {"engines", "greeter"}) {
             assertThat(read("server/testing/samples/" + sample + "/pom.xml"))
                     .contains("<plinth.version>" + version + "<");

@@ -84,7 +84,8 @@ public final class PlinthExtension
 
     @Override
     public void beforeEach(ExtensionContext context) {
-        server().client().kv().delete(Delete.of(KeyRange.all()));
+        PlinthClient client = server().client();
+        var _ = LibraryVersions.explaining(() -> client.kv().delete(Delete.of(KeyRange.all())));
     }
 
     @Override

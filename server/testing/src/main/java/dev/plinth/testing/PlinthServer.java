@@ -109,7 +109,8 @@ public final class PlinthServer implements AutoCloseable {
     public PlinthClient client() {
         PlinthClient made = client;
         if (made == null) {
-            made = PlinthClient.of(endpoints().toArray(String[]::new));
+            String[] all = endpoints().toArray(String[]::new);
+            made = LibraryVersions.explaining(() -> PlinthClient.of(all));
             client = made;
         }
         return made;
@@ -307,12 +308,17 @@ public final class PlinthServer implements AutoCloseable {
         /**
          * Starts the members. They accept requests when this method returns.
          *
-         * @throws IllegalStateException if they cannot be started
+         * @throws IllegalStateException if they cannot be started. If the project has unsuitable
+         *     versions of the server's libraries, the message names them.
          */
         public PlinthServer start() {
             if (members > 1 && dataDir != null) {
                 throw new IllegalStateException("a data folder requires a single member");
             }
+            return LibraryVersions.explaining(this::startOnFreePorts);
+        }
+
+        private PlinthServer startOnFreePorts() {
             for (int draw = 1; ; draw++) {
                 PlinthServer server = prepared();
                 try {
@@ -324,6 +330,11 @@ public final class PlinthServer implements AutoCloseable {
                             String.valueOf(e.getMessage()).contains("address already in use");
                     if (!lostPort || draw == PORT_DRAWS) {
                         throw new IllegalStateException("the server cannot be started", e);
+                    }
+                } catch (RuntimeException | Error e) {
+                    // Closes the server, and keeps the first failure if that fails too.
+                    try (server) {
+                        throw e;
                     }
                 }
             }

@@ -4,6 +4,9 @@
  * dev.plinth.testing.PlinthExtension} provides one to JUnit tests. You can test any etcd client
  * against them.
  *
+ * <p>The jar with the classifier {@code shaded} contains all libraries under other names, so it
+ * works whatever versions the project has: see docs/libraries/testing.md.
+ *
  * <p>Start the JVM with {@code --enable-native-access=ALL-UNNAMED} to avoid a warning.
  */
 @NullMarked

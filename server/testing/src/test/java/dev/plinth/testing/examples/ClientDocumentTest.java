@@ -26,7 +26,7 @@ class ClientDocumentTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"client.md, 9", "pagestore.md, 2", "raft.md, 3"})
+    @CsvSource({"client.md, 9", "testing.md, 2", "pagestore.md, 2", "raft.md, 3"})
     void everySnippetIsInAnExample(String page, int snippetsMin) throws IOException {
         Path top = Launcher.ofProject().resolveSibling("");
         List<String> examples;

@@ -1,0 +1,149 @@
+package dev.plinth.testing;
+
+import dev.plinth.server.boot.EmbeddedMember;
+import java.io.IOException;
+import java.net.URL;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.ServiceConfigurationError;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Explains a failure in a project that has other versions of the server's libraries. Many other
+ * versions work, so none is refused: they are only looked at after something has failed.
+ */
+final class LibraryVersions {
+    /**
+     * A library, and the version with which Plinth is built.
+     *
+     * @param artefacts a regular expression for the names of its jars, without the version
+     */
+    record Library(String name, String version, String artefacts) {
+        /** Returns its versions among these URLs of jars, or of files in jars. */
+        List<String> versionsIn(List<String> urls) {
+            Pattern jar = Pattern.compile("/(?:" + artefacts + ")-(\\d[^/]*?)(-linux-\\w+)?\\.jar");
+            return urls.stream()
+                    .map(jar::matcher)
+                    .filter(Matcher::find)
+                    .map(found -> found.group(1))
+                    .distinct()
+                    .sorted()
+                    .toList();
+        }
+    }
+
+    /** {@code LibraryVersionsTest} fails if one of these differs from the build's version. */
+    static final List<Library> NEEDED =
+            List.of(
+                    new Library(
+                            "Netty",
+                            "4.2.22.Final",
+                            "netty-(?:buffer|codec-base|codec-http2?|common|handler|handler-proxy"
+                                    + "|resolver|transport|transport-\\w+-(?:epoll|unix-common))"),
+                    new Library(
+                            "netty-tcnative",
+                            "2.0.86.Final",
+                            "netty-tcnative-(?:classes|boringssl-static)"),
+                    new Library(
+                            "gRPC",
+                            "1.86.0",
+                            "grpc-(?:api|core|netty|protobuf|services|stub|util)"),
+                    new Library("protobuf", "4.37.1", "protobuf-java(?:-util)?"),
+                    new Library("Guava", "33.8.0-jre", "guava"),
+                    new Library("Gson", "2.15.0", "gson"),
+                    new Library(
+                            "OpenTelemetry",
+                            "1.69.1",
+                            "opentelemetry-(?:api|context|exporter-otlp|sdk-common|sdk-trace)"),
+                    new Library("Bouncy Castle", "1.87", "bcprov-jdk\\w+"),
+                    new Library("Nimbus JOSE+JWT", "10.11.1", "nimbus-jose-jwt"));
+
+    private static final String REMEDY =
+            "Depend on plinth-testing with the classifier \"shaded\" and exclude all its"
+                    + " dependencies, or set the needed versions in dependencyManagement. See"
+                    + " \"Add it to a project\" in docs/libraries/testing.md";
+
+    private LibraryVersions() {}
+
+    /** Runs an action that uses the libraries, and explains its failure if they may be why. */
+    static <T> T explaining(Supplier<T> action) {
+        return explaining(action, LibraryVersions::sharedJars);
+    }
+
+    /**
+     * A linkage error becomes the cause of an {@link IllegalStateException} that names the
+     * versions. Any other failure stays what it is, and gets that text as a suppressed exception:
+     * after a linkage error on another thread, the caller sees only a timeout.
+     */
+    static <T> T explaining(Supplier<T> action, Supplier<List<String>> jars) {
+        try {
+            return action.get();
+        } catch (RuntimeException | LinkageError | ServiceConfigurationError e) {
+            String differences = differences(jars.get());
+            if (differences.isEmpty()) {
+                throw e;
+            }
+            String text = "plinth-testing needs " + differences + ". " + REMEDY;
+            if (isLinkage(e)) {
+                throw new IllegalStateException(text, e);
+            }
+            e.addSuppressed(new IllegalStateException("a possible cause: " + text));
+            throw e;
+        }
+    }
+
+    private static String differences(List<String> jars) {
+        List<String> all = new ArrayList<>();
+        for (Library library : NEEDED) {
+            List<String> others = new ArrayList<>(library.versionsIn(jars));
+            others.remove(library.version());
+            if (!others.isEmpty()) {
+                all.add(
+                        "%s %s (the project has %s)"
+                                .formatted(
+                                        library.name(),
+                                        library.version(),
+                                        String.join(" and ", others)));
+            }
+        }
+        return String.join(", ", all);
+    }
+
+    private static boolean isLinkage(Throwable failure) {
+        Set<Throwable> seen = Collections.newSetFromMap(new IdentityHashMap<>());
+        for (@Nullable Throwable cause = failure;
+                cause != null && seen.add(cause);
+                cause = cause.getCause()) {
+            if (cause instanceof LinkageError || cause instanceof ServiceConfigurationError) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Returns a URL in each jar that the server shares with the project. The names of the jars are
+     * the only place where all libraries state their versions.
+     */
+    static List<String> sharedJars() {
+        Class<?> server = EmbeddedMember.class;
+        if (server.getName().startsWith("dev.plinth.shaded.")) {
+            return List.of();
+        }
+        try {
+            return Collections.list(server.getClassLoader().getResources("META-INF/MANIFEST.MF"))
+                    .stream()
+                    .map(URL::toString)
+                    .toList();
+        } catch (IOException _) {
+            // The failure that was to be explained matters more.
+            return List.of();
+        }
+    }
+}
