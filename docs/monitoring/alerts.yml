@@ -244,6 +244,21 @@ groups:
           severity: warning
         annotations:
           summary: "the backups of {{ $value }} keyspaces keep failing on {{ $labels.instance }}; its log names them"
+      - alert: PlinthKeyspaceBackupLosesObjects
+        expr: increase(plinth_keyspace_backup_losses_total{job="plinth"}[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has found objects of a keyspace's backup missing or unreadable; run plinth util backup verify"
+      - alert: PlinthKeyspaceBackupHasNoMember
+        expr: >-
+          sum by (job) (plinth_keyspace_backup_in_charge{job="plinth"})
+          < max by (job) (plinth_keyspace_states{job="plinth", state="active"})
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "no member makes the backup of some keyspaces; plinth ctl backup status names them"
       - alert: PlinthKeyspacePortClosed
         expr: plinth_keyspace_replicas{job="plinth", condition="port-closed"} > 0
         for: 1m

@@ -17,11 +17,14 @@ import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Decides when to compare the members' keys, based on flags and feature gates. */
 final class CorruptionSchedule {
+    private static final long RECHECK_NANOS = TimeUnit.HOURS.toNanos(6);
+
     private interface Check {
         void run() throws InterruptedException, MvccException;
     }
@@ -136,20 +139,26 @@ final class CorruptionSchedule {
 
     /**
      * A check never runs twice at the same time, but it does not wait for the other one. A store
-     * that may rest checks each state once, because a check would wake all its members.
+     * that may rest seldom checks the same state again, because a check wakes all its members. It
+     * must do so at times, since a member may have been away, or its files may have changed.
      */
     private void schedule(Timers timers, long intervalNanos, Check check, Executor background) {
         AtomicBoolean isRunning = new AtomicBoolean();
         AtomicLong checkedIndex = new AtomicLong(-1);
+        AtomicLong skipped = new AtomicLong();
+        long skipsMax = RECHECK_NANOS / Math.max(intervalNanos, Timers.REST_NANOS);
         timers.every(
                 intervalNanos,
                 () -> {
                     boolean isLeader = member.leaderId() == member.memberId();
                     boolean isChecked =
-                            timers.mayRest() && checkedIndex.get() == member.appliedIndex();
+                            timers.mayRest()
+                                    && checkedIndex.get() == member.appliedIndex()
+                                    && skipped.incrementAndGet() < skipsMax;
                     if (isLeader && !isChecked && isRunning.compareAndSet(false, true)) {
                         if (timers.mayRest()) {
                             checkedIndex.set(member.appliedIndex());
+                            skipped.set(0);
                         }
                         background.execute(() -> run(check, isRunning));
                     }

@@ -21,29 +21,32 @@ class CorruptionScheduleTest {
     private final AtomicLong now = new AtomicLong();
     private final List<Runnable> started = new ArrayList<>();
 
+    private CorruptionChecks checks(FakeMember member) {
+        return new CorruptionChecks(
+                member,
+                new CorruptionChecks.Keys() {
+                    @Override
+                    public HashResult hash(long revision) {
+                        read.add("current");
+                        return new HashResult(1, 1, 1, 1);
+                    }
+
+                    @Override
+                    public List<HashResult> compactionHashes() {
+                        read.add("compactions");
+                        return List.of();
+                    }
+                },
+                new PeerHashes(member, (_, _) -> null),
+                MINUTE,
+                QuietLog.create());
+    }
+
     /** A check that is still running must not prevent the other one. */
     @Test
     void checksWithEqualIntervalsBothRun() {
         FakeMember member = new FakeMember();
-        CorruptionChecks checks =
-                new CorruptionChecks(
-                        member,
-                        new CorruptionChecks.Keys() {
-                            @Override
-                            public HashResult hash(long revision) {
-                                read.add("current");
-                                return new HashResult(1, 1, 1, 1);
-                            }
-
-                            @Override
-                            public List<HashResult> compactionHashes() {
-                                read.add("compactions");
-                                return List.of();
-                            }
-                        },
-                        new PeerHashes(member, (_, _) -> null),
-                        MINUTE,
-                        QuietLog.create());
+        CorruptionChecks checks = checks(member);
         Timers timers = new Timers(TestClock.ofNanos(now::get));
         new CorruptionSchedule(
                         WholeMember.config(
@@ -62,5 +65,28 @@ class CorruptionScheduleTest {
         assertThat(started).hasSize(2);
         started.forEach(Runnable::run);
         assertThat(read).contains("current", "compactions");
+    }
+
+    @Test
+    void idleKeyspaceIsComparedAgainAfterSixHours() {
+        FakeMember member = new FakeMember();
+        Timers timers = new Timers(TestClock.ofNanos(now::get));
+        timers.restWhenIdle(0, () -> {});
+        new CorruptionSchedule(
+                        WholeMember.config(List.of("--corrupt-check-time=1m")),
+                        member,
+                        checks(member),
+                        QuietLog.create())
+                .addTo(
+                        timers,
+                        check -> {
+                            started.add(check);
+                            check.run();
+                        });
+        for (int minute = 0; minute < 13 * 60; minute++) {
+            var _ = timers.doWork();
+            now.addAndGet(MINUTE);
+        }
+        assertThat(started).hasSize(3);
     }
 }

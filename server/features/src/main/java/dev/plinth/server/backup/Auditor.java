@@ -75,6 +75,7 @@ final class Auditor {
         long wanted = context.progress().wantedCheck.get();
         isDue |=
                 pauseNanos() <= 0 || (checkedIndex < wanted && wanted <= uploaded.moment().index());
+        isDue |= context.progress().isDoubted.getAndSet(false);
         if (!isDue) {
             return false;
         }

@@ -158,7 +158,7 @@ public final class Backup {
      */
     public long hurry(boolean withCopy) throws IOException {
         // A follower may have acknowledged a write that this member has not applied yet.
-        Futures.require(context.member().catchUp());
+        Leadership.require(context.member().catchUp());
         Journal.Place end = context.journal().awaitEnd();
         if (end == null) {
             throw new IOException("this member has just received a snapshot; try again");

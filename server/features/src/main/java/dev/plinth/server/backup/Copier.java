@@ -272,7 +272,7 @@ final class Copier {
         if (part == null) {
             // A scan that has failed halfway cannot go on.
             job = null;
-            Futures.require(running.prepared);
+            Leadership.require(running.prepared);
             part = running.scan.nextPart();
             running.part = part;
             job = running;

@@ -47,6 +47,12 @@ final class KeyspaceBackup {
         uploads.wake();
     }
 
+    /** Checks the target without waiting for the end of a rest. */
+    void checkSoon() {
+        progress.isDoubted.set(true);
+        upkeep.wake();
+    }
+
     void leaderChanged() {
         if (isAnnounced) {
             uploads.wake();

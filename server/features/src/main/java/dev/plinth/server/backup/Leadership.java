@@ -1,6 +1,10 @@
 package dev.plinth.server.backup;
 
+import dev.plinth.server.backup.archive.Failures;
+import java.io.IOException;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 
 /** What a backup needs to know about its member. Any thread. */
 public interface Leadership {
@@ -22,4 +26,13 @@ public interface Leadership {
 
     /** Completes when this member has deleted the data of all compactions so far. */
     CompletableFuture<Void> finishCompactions();
+
+    /** Waits for a result of this interface, and turns its failure into that of a step. */
+    static void require(CompletableFuture<Void> result) throws IOException {
+        try {
+            result.join();
+        } catch (CompletionException e) {
+            throw new IOException(Failures.text(Objects.requireNonNullElse(e.getCause(), e)), e);
+        }
+    }
 }

@@ -4,6 +4,7 @@ import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.walio.io.Clock;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -19,12 +20,17 @@ final class Progress {
     private static final int CHECKS_VALID = 6;
 
     private static final double NANOS_PER_SECOND = 1e9;
+    private static final double FIRST_CHECK_SECONDS = 5;
+    private static final double LAG_SECONDS_MAX = 60;
 
     /** The index up to which changes should be uploaded without waiting for the interval. */
     final AtomicLong wantedUpload = new AtomicLong();
 
     /** The same for a check of the target. */
     final AtomicLong wantedCheck = new AtomicLong();
+
+    /** Whether the target should be checked again, although nothing has changed. */
+    final AtomicBoolean isDoubted = new AtomicBoolean();
 
     /** A full copy should start at this index or later. */
     final AtomicLong wantedCopy = new AtomicLong();
@@ -90,6 +96,12 @@ final class Progress {
     double lagSeconds() {
         long since = Math.min(waitingSinceNanos, brokenSinceNanos);
         return since == NEVER || !member.leads() ? 0 : secondsSince(since);
+    }
+
+    /** Whether an operator should look. A new leader gets a moment for its first check. */
+    boolean isInTrouble() {
+        return !problems.isEmpty()
+                || lagSeconds() > (restorable() == null ? FIRST_CHECK_SECONDS : LAG_SECONDS_MAX);
     }
 
     double secondsSince(long nanos) {

@@ -9,10 +9,11 @@ import dev.plinth.server.shared.config.BackupConfig;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.walio.io.Clock;
 import java.security.SecureRandom;
+import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.Semaphore;
@@ -21,6 +22,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -29,10 +31,9 @@ import org.jspecify.annotations.Nullable;
  * exists from the first keyspace on. Any thread.
  */
 final class SharedBackups implements AutoCloseable {
-    /** No segment has such a name, so the main store's backup leaves this folder alone. */
-    private static final String FOLDER = "keyspaces/";
 
     private static final int COPIES_AT_ONCE = 8;
+    private static final int NAMED_MAX = 100;
 
     /** An upload holds a few MiB for a moment, so a small heap allows fewer at a time. */
     private static final long HEAP_BYTES_PER_THREAD = 32 << 20;
@@ -50,7 +51,10 @@ final class SharedBackups implements AutoCloseable {
     private final ThreadPoolExecutor upkeep;
     private final ScheduledThreadPoolExecutor alarms;
     private final SecureRandom random = new SecureRandom();
-    private final Set<KeyspaceBackup> running = ConcurrentHashMap.newKeySet();
+    private final BackupLane watching;
+
+    /** With the names of their keyspaces. */
+    private final Map<KeyspaceBackup, String> running = new ConcurrentHashMap<>();
 
     /** Until then, a replica that stops does not wait for the target, since another has in vain. */
     private volatile long patientFromNanos;
@@ -77,6 +81,33 @@ final class SharedBackups implements AutoCloseable {
         this.upkeep = pool("copies", Math.max(2, threads / 4));
         this.alarms = new ScheduledThreadPoolExecutor(1, threads("alarm"));
         alarms.setRemoveOnCancelPolicy(true);
+        TargetWatch watch = new TargetWatch(target.within(Archive.KEYSPACES), clock);
+        this.watching =
+                new BackupLane(
+                        upkeep,
+                        this::after,
+                        () -> {
+                            watch.turn(Map.copyOf(running));
+                            return pace.checkNanos();
+                        });
+        watching.wake();
+        metrics.counter(
+                "plinth_keyspace_backup_losses_total",
+                "Times that this member found stored objects of a keyspace missing or unreadable.",
+                watch::losses);
+        metrics.gauge(
+                "plinth_keyspace_backup_in_charge",
+                "Keyspaces whose backup this member makes.",
+                () ->
+                        (double)
+                                running.keySet().stream()
+                                        .filter(each -> each.backup().context().member().leads())
+                                        .count());
+        metrics.gauges(
+                "plinth_keyspace_backup_in_trouble",
+                "1 for up to 100 keyspaces whose backup keeps failing, is a minute behind, or has nothing to restore.",
+                "keyspace",
+                this::inTrouble);
         metrics.gauge(
                 "plinth_keyspace_backup_lag_seconds",
                 "The highest plinth_backup_lag_seconds among the keyspaces that this member leads.",
@@ -87,8 +118,22 @@ final class SharedBackups implements AutoCloseable {
                 () -> (double) progress().filter(each -> !each.problems.isEmpty()).count());
     }
 
+    private Future<?> after(long nanos, Runnable task) {
+        return alarms.schedule(task, nanos, TimeUnit.NANOSECONDS);
+    }
+
+    private Map<String, Double> inTrouble() {
+        return running.entrySet().stream()
+                .filter(each -> each.getKey().backup().context().progress().isInTrouble())
+                .map(Map.Entry::getValue)
+                .distinct()
+                .sorted()
+                .limit(NAMED_MAX)
+                .collect(Collectors.toMap(name -> name, _ -> 1.0));
+    }
+
     private Stream<Progress> progress() {
-        return running.stream().map(each -> each.backup().context().progress());
+        return running.keySet().stream().map(each -> each.backup().context().progress());
     }
 
     private static ThreadFactory threads(String name) {
@@ -110,15 +155,17 @@ final class SharedBackups implements AutoCloseable {
 
     /** The backup of one replica. */
     MemberExtension forKeyspace(String name) {
-        return new Extension(target.within(FOLDER + name));
+        return new Extension(name);
     }
 
     private final class Extension implements MemberExtension {
+        private final String name;
         private final Target folder;
         private volatile @Nullable KeyspaceBackup own;
 
-        Extension(Target folder) {
-            this.folder = folder;
+        Extension(String name) {
+            this.name = name;
+            this.folder = target.within(Archive.KEYSPACES + "/" + name);
         }
 
         @Override
@@ -133,11 +180,7 @@ final class SharedBackups implements AutoCloseable {
                             BackupExtension.record(replica, journal, random),
                             shared);
             KeyspaceBackup made =
-                    new KeyspaceBackup(
-                            backup,
-                            uploads,
-                            upkeep,
-                            (nanos, task) -> alarms.schedule(task, nanos, TimeUnit.NANOSECONDS));
+                    new KeyspaceBackup(backup, uploads, upkeep, SharedBackups.this::after);
             journals.balance();
             journal.onEntry(() -> {
                 journals.balance();
@@ -156,7 +199,7 @@ final class SharedBackups implements AutoCloseable {
         @Override
         public void start(RunningMember replica) {
             KeyspaceBackup made = Objects.requireNonNull(own);
-            running.add(made);
+            running.put(made, name);
             replica.opened().parts().onClose("backup", () -> stop(made));
         }
 
@@ -187,6 +230,7 @@ final class SharedBackups implements AutoCloseable {
     /** Close the replicas first. A thread that hangs in a call to the target is left behind. */
     @Override
     public void close() {
+        var _ = watching.close();
         alarms.shutdownNow();
         uploads.shutdownNow();
         upkeep.shutdownNow();

@@ -86,7 +86,7 @@ final class Takeover {
             return null;
         }
         look = null;
-        Futures.require(taken.caughtUp());
+        Leadership.require(taken.caughtUp());
         Journal.Place now = context.journal().awaitEnd();
         return now == null || !context.member().leads() || context.member().term() != taken.term()
                 ? null

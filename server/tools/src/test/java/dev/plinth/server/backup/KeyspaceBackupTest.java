@@ -9,16 +9,20 @@ import dev.plinth.client.Cluster;
 import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.backup.restore.Goal;
 import dev.plinth.server.backup.restore.HistoryChoice;
+import dev.plinth.server.testing.MemoryTarget;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -154,6 +158,73 @@ class KeyspaceBackupTest {
         shop.put("2");
         assertThat(get("a", Goal.NEWEST)).isEqualTo("2");
         assertThat(shop.member.lagSeconds()).isZero();
+    }
+
+    /** Lets a watch look each minute. The target lists the folders that it is given. */
+    private TargetWatch watch(MemoryTarget folders, Map<KeyspaceBackup, String> running) {
+        TargetWatch watch = new TargetWatch(folders, site);
+        new BackupLane(
+                        tasks::add,
+                        this::after,
+                        () -> {
+                            watch.turn(running);
+                            return TimeUnit.MINUTES.toNanos(1);
+                        })
+                .wake();
+        return watch;
+    }
+
+    private static MemoryTarget listing(String... keyspaces) throws IOException {
+        MemoryTarget folders = new MemoryTarget();
+        for (String name : keyspaces) {
+            folders.put(name + "/object", new byte[0], 0);
+        }
+        return folders;
+    }
+
+    @Test
+    void idleKeyspaceLearnsOfAnEmptiedOrUnreachableTargetWithinAMinute() throws IOException {
+        Group shop = new Group("a");
+        shop.put("1");
+        MemoryTarget folders = listing("shop");
+        TargetWatch watch = watch(folders, Map.of(shop.driver, "shop"));
+        Progress progress = shop.member.backup.context().progress();
+        pass(2 * MINUTE);
+        assertThat(progress.isInTrouble()).isFalse();
+
+        folders.isDown = true;
+        pass(MINUTE);
+        assertThat(progress.problems).containsKey("list the target");
+        folders.isDown = false;
+        pass(MINUTE);
+        assertThat(progress.isInTrouble()).isFalse();
+
+        folders.objects.clear();
+        site.target.objects.clear();
+        pass(MINUTE + SECOND);
+        assertThat(shop.member.backup.status().revision()).isZero();
+        assertThat(progress.isInTrouble()).isTrue();
+        pass(2 * MINUTE);
+        assertThat(get("a", Goal.NEWEST)).isEqualTo("1");
+        assertThat(progress.isInTrouble()).isFalse();
+        assertThat(watch.losses()).isOne();
+    }
+
+    @Test
+    void idleKeyspacesAreCheckedInTurn_andAllAtOnceAfterALoss() throws IOException {
+        Map<KeyspaceBackup, String> running = new HashMap<>();
+        for (int i = 1; i <= 8; i++) {
+            Group group = new Group(Integer.toString(i));
+            group.put("1");
+            running.put(group.driver, "shop");
+        }
+        pass(HOUR);
+        site.target.names("/parts/").forEach(site.target.objects::remove);
+        TargetWatch watch = watch(listing("shop"), running);
+        pass(MINUTE + SECOND);
+        assertThat(watch.losses()).isOne();
+        pass(MINUTE);
+        assertThat(watch.losses()).isEqualTo(8);
     }
 
     @Test

@@ -24,7 +24,8 @@ public final class Timers implements Agent {
     /** How long after the last activity the rest begins. */
     static final long AWAKE_NANOS = 5_000_000_000L;
 
-    static final long REST_NANOS = 30_000_000_000L;
+    /** How often the tasks of a store that rests run at most. */
+    public static final long REST_NANOS = 30_000_000_000L;
 
     private static final class Task {
         private final long intervalNanos;

@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * instance.
  */
 public final class Archive {
+    /** The folder with the backups of keyspaces. No segment has such a name. */
+    public static final String KEYSPACES = "keyspaces";
+
     private static final Pattern PART = Pattern.compile("(" + Ids.ID + ")_\\d{6}");
     private static final int ALL = Integer.MAX_VALUE;
     private static final Gson JSON = new Gson();
@@ -35,6 +38,7 @@ public final class Archive {
 
     private final Target target;
     private final Libraries libraries;
+    private final @Nullable KeyFile keys;
     private final Envelope envelope;
     private final Envelope clear;
     private final List<String> keyIds;
@@ -45,6 +49,7 @@ public final class Archive {
     public Archive(Target target, Libraries libraries, @Nullable KeyFile keys) {
         this.target = target;
         this.libraries = libraries;
+        this.keys = keys;
         this.envelope = new Envelope(libraries, keys);
         this.clear = new Envelope(libraries, null);
         this.keyIds =
@@ -58,6 +63,16 @@ public final class Archive {
     /** The same target, for reading what is not encrypted. */
     public Archive withoutKeys() {
         return new Archive(target, libraries, null);
+    }
+
+    /** The names of the keyspaces that have a backup beside this one, in order. */
+    public List<String> keyspaces() throws IOException {
+        return target.within(KEYSPACES).folders();
+    }
+
+    /** The backup of one of them. */
+    public Archive ofKeyspace(String name) {
+        return new Archive(target.within(KEYSPACES + "/" + name), libraries, keys);
     }
 
     /** Frees the memory that writing has needed. Only for the thread that writes. */

@@ -1,0 +1,108 @@
+package dev.plinth.server.backup;
+
+import dev.plinth.server.backup.archive.Failures;
+import dev.plinth.server.backup.archive.Target;
+import dev.plinth.walio.io.Clock;
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/**
+ * Looks at the target for all keyspaces that a member leads, because an idle one would not for
+ * hours. A turn costs one listing and at most one check, until it finds something missing. One
+ * thread at a time, except for {@link #losses}.
+ */
+final class TargetWatch {
+    private static final String WORK = "list the target";
+
+    /** A younger check is not repeated without a reason, because each request may cost money. */
+    private static final long FRESH_NANOS = TimeUnit.MINUTES.toNanos(10);
+
+    /** One keyspace that keeps losing objects must not keep all others checking. */
+    private static final long SWEEP_NANOS = TimeUnit.HOURS.toNanos(1);
+
+    /** A keyspace whose last check this member still relies on. */
+    private record Vouched(String name, KeyspaceBackup backup, long checkedNanos) {}
+
+    private final Target keyspaces;
+    private final Clock clock;
+    private Map<KeyspaceBackup, Long> seenLosses = Map.of();
+    private volatile long losses;
+    private long sweptNanos;
+
+    /**
+     * @param keyspaces the folder that has one for each keyspace
+     */
+    TargetWatch(Target keyspaces, Clock clock) {
+        this.keyspaces = keyspaces;
+        this.clock = clock;
+        this.sweptNanos = clock.monotonicNanos() - SWEEP_NANOS;
+    }
+
+    /** How often any keyspace has found objects missing or unreadable, up to the last turn. */
+    long losses() {
+        return losses;
+    }
+
+    /**
+     * @param running the backups of this member's replicas, with the names of their keyspaces
+     */
+    void turn(Map<KeyspaceBackup, String> running) {
+        boolean hasNewLoss = countLosses(running.keySet());
+        // Before the listing, so that each of these had its folder when that began.
+        List<Vouched> vouched = running.entrySet().stream().flatMap(TargetWatch::vouched).toList();
+        Set<String> folders;
+        try {
+            folders = vouched.isEmpty() ? Set.of() : Set.copyOf(keyspaces.folders());
+        } catch (IOException | RuntimeException | LinkageError e) {
+            vouched.forEach(each -> progress(each.backup()).problems.put(WORK, Failures.text(e)));
+            return;
+        }
+        running.keySet().forEach(each -> progress(each).problems.remove(WORK));
+        long now = clock.monotonicNanos();
+        // What has deleted one keyspace's objects, such as a lifecycle rule, may have hit all.
+        boolean sweeps = hasNewLoss && now - sweptNanos >= SWEEP_NANOS;
+        if (sweeps) {
+            sweptNanos = now;
+        }
+        vouched.stream()
+                .filter(each -> sweeps || !folders.contains(each.name()))
+                .forEach(each -> each.backup().checkSoon());
+        vouched.stream()
+                .filter(each -> now - each.checkedNanos() >= FRESH_NANOS)
+                // One that fails tries again by itself, and would always be the oldest.
+                .filter(each -> progress(each.backup()).problems.isEmpty())
+                .max(Comparator.comparingLong(each -> now - each.checkedNanos()))
+                .ifPresent(oldest -> oldest.backup().checkSoon());
+    }
+
+    private static Stream<Vouched> vouched(Map.Entry<KeyspaceBackup, String> replica) {
+        Shift.Proof proof = progress(replica.getKey()).proof();
+        return proof == null
+                ? Stream.of()
+                : Stream.of(new Vouched(replica.getValue(), replica.getKey(), proof.nanos()));
+    }
+
+    private static Progress progress(KeyspaceBackup backup) {
+        return backup.backup().context().progress();
+    }
+
+    private boolean countLosses(Set<KeyspaceBackup> running) {
+        Map<KeyspaceBackup, Long> now = new HashMap<>();
+        long before = losses;
+        long total = before;
+        for (KeyspaceBackup each : running) {
+            long count = each.backup().context().metrics().losses.value();
+            total += count - seenLosses.getOrDefault(each, 0L);
+            now.put(each, count);
+        }
+        seenLosses = now;
+        losses = total;
+        return total > before;
+    }
+}
