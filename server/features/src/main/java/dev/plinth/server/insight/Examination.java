@@ -7,7 +7,9 @@ import dev.plinth.server.insight.latency.SlowCallReport;
 import dev.plinth.server.shared.observe.SafeText;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Applies all rules to one member. A topic without a fault gets a finding that says so. */
@@ -29,6 +31,11 @@ public final class Examination {
                     "versions",
                     "backup",
                     "load");
+
+    /**
+     * The topic of the keyspaces. {@code ctl doctor} asks for more about them than is found here.
+     */
+    public static final String KEYSPACES = "keyspaces";
 
     /** The finding of a member without {@code --backup-url}. */
     public static final String NO_BACKUP = "no continuous backup";
@@ -60,6 +67,7 @@ public final class Examination {
         ClusterRules.apply(examination);
         examination.certificates();
         examination.load();
+        examination.keyspaces();
         examination.findings.sort(worstFirst());
         return new Checkup(
                 vitals.member(),
@@ -102,6 +110,27 @@ public final class Examination {
                         };
                 found(Severity.ERROR, topic, each.text(), each.remedy());
             }
+        }
+    }
+
+    private void keyspaces() {
+        Map<String, Double> counts = new HashMap<>();
+        metrics.all("plinth_keyspace_replicas")
+                .forEach(series -> counts.put(series.label("condition"), series.value()));
+        double all = counts.getOrDefault("serving", 0.0) + counts.getOrDefault("down", 0.0);
+        double refusing = counts.getOrDefault("refusing", 0.0);
+        if (refusing > 0) {
+            found(
+                    Severity.ERROR,
+                    KEYSPACES,
+                    Amounts.count(refusing) + " of " + Amounts.count(all) + " refuse calls",
+                    "See plinth ctl keyspace status.");
+        } else if (all > 0) {
+            otherwise(
+                    KEYSPACES,
+                    Amounts.count(all)
+                            + " serve calls; all other findings are about the main store",
+                    0);
         }
     }
 

@@ -3,12 +3,14 @@ package dev.plinth.server.insight;
 import dev.plinth.server.insight.Diagnosis.Severity;
 import dev.plinth.server.insight.MetricsPage.Reading;
 import dev.plinth.server.shared.observe.SafeText;
+import java.util.List;
 
 /** The rules about a member's disk, its database and its backup. */
 final class StorageRules {
     private static final double MIB = 1 << 20;
     private static final double SYNC_SECONDS_MAX = 0.010;
     private static final int SYNCS_MIN = 200;
+    private static final int NAMES_MAX = 8;
 
     /** Room for two segments of the log. */
     private static final double FREE_BYTES_MIN = 128 * MIB;
@@ -73,7 +75,7 @@ final class StorageRules {
                     Severity.WARNING,
                     "disk",
                     "the audit log cannot be written",
-                    "Make room on its disk. plinth ctl backup status has the error.");
+                    "Make room on its disk. The member's log has the error.");
         }
     }
 
@@ -207,7 +209,25 @@ final class StorageRules {
         } else if (!isInCharge && metrics.value("etcd_server_is_leader") > 0) {
             exam.found(Severity.WARNING, "backup", "the leader is not making the backup", remedy);
         }
-        if (metrics.value("plinth_backup_losses_total") > 0) {
+        List<String> keyspaces =
+                metrics.all("plinth_keyspace_backup_in_trouble").stream()
+                        .map(series -> SafeText.of(series.label("keyspace")))
+                        .sorted()
+                        .toList();
+        if (!keyspaces.isEmpty()) {
+            exam.found(
+                    Severity.WARNING,
+                    "backup",
+                    "the backup of these keyspaces fails or is behind: "
+                            + String.join(
+                                    ", ",
+                                    keyspaces.subList(0, Math.min(keyspaces.size(), NAMES_MAX)))
+                            + (keyspaces.size() > NAMES_MAX ? " and more" : ""),
+                    "plinth ctl backup status has the errors. Check that the target of --backup-url is reachable and has room.");
+        }
+        if (metrics.value("plinth_backup_losses_total")
+                        + metrics.value("plinth_keyspace_backup_losses_total")
+                > 0) {
             exam.found(
                     Severity.NOTE,
                     "backup",

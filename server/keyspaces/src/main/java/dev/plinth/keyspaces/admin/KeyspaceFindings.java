@@ -6,6 +6,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.insight.Amounts;
 import dev.plinth.server.insight.Diagnosis;
 import dev.plinth.server.insight.Diagnosis.Severity;
+import dev.plinth.server.insight.Examination;
 import dev.plinth.server.shared.observe.SafeText;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -20,7 +21,7 @@ import java.util.stream.Collectors;
  */
 record KeyspaceFindings(
         KeyspaceFindings.StrayFiles strayFiles, KeptFiles keptFiles, Certificates certificates) {
-    static final String TOPIC = "keyspaces";
+    static final String TOPIC = Examination.KEYSPACES;
 
     private static final int NAMES_MAX = 8;
     private static final double FULL_SHARE = 0.95;

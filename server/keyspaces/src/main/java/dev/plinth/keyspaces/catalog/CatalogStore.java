@@ -229,4 +229,25 @@ public final class CatalogStore implements Addition {
     public synchronized long serial() {
         return serial;
     }
+
+    /**
+     * The catalog that some rows describe, such as those in a backup.
+     *
+     * @param stored as in {@link CatalogRows#all}
+     */
+    public static Catalog catalogOf(Map<String, ByteString> stored) throws IOException {
+        Content content =
+                new Content(
+                        CatalogRows.of(() -> {
+                            throw new IllegalStateException("reading changes no row");
+                        }),
+                        0,
+                        _ -> {});
+        for (Map.Entry<String, ByteString> row : stored.entrySet()) {
+            if (!row.getKey().equals(COUNTS)) {
+                content.read(row.getKey(), row.getValue());
+            }
+        }
+        return content.catalog();
+    }
 }

@@ -127,8 +127,23 @@ class ReceptionTest {
         assertThat(all).extracting(each -> each.state).contains("too-many-connections");
         assertThat(all.stream().filter(each -> !each.state.equals("cut")).count())
                 .isLessThan(FILES - 3 * Shares.FILES_PER_KEYSPACE);
+        assertThat(reception.isFull(3)).isFalse();
         assertThat(connect(3, "").state).isEqualTo("served");
         assertThat(connect(0, "").state).isEqualTo("main");
+    }
+
+    @Test
+    void keyspaceIsFullExactlyWhileItsConnectionsAreRefused() {
+        keyspaces.set(Address.NONE, running(1, ""));
+        List<Client> served = new ArrayList<>();
+        while (!reception.isFull(1)) {
+            served.add(connect(1, ""));
+            assertThat(served.getLast().state).isEqualTo("served");
+        }
+        assertThat(connect(1, "").state).isEqualTo("too-many-connections");
+        served.forEach(reception::left);
+        assertThat(reception.isFull(1)).isFalse();
+        assertThat(connect(1, "").state).isEqualTo("served");
     }
 
     @Test

@@ -5,7 +5,9 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.insight.BackupControl;
+import dev.plinth.tools.keyspace.KeyspaceBackups;
 
 /** Declares {@code backup}. Every start of the tool runs this, so it has no lambdas. */
 record BackupCommand(CtlContext context) implements Command.Action {
@@ -17,6 +19,7 @@ record BackupCommand(CtlContext context) implements Command.Action {
                                 .describe(
                                         """
                                         Makes the leader upload all writes so far and check that they can be restored, and waits for that.
+                                        This includes all keyspaces, unless --keyspace names one store, such as main.
                                         plinth util backup lists, verifies and restores the backup.
                                         """)
                                 .flags(
@@ -29,6 +32,7 @@ record BackupCommand(CtlContext context) implements Command.Action {
                                 .describe(
                                         """
                                         The exit code is 1 if nothing can be restored, or if a step of the backup keeps failing.
+                                        This includes all keyspaces, unless --keyspace names one store, such as main.
                                         """));
     }
 
@@ -41,6 +45,8 @@ record BackupCommand(CtlContext context) implements Command.Action {
 
     @Override
     public void run(ParsedFlags flags) throws ToolFailure {
-        new BackupControl(flags, context.console(), context.settings(flags)).run();
+        ClientSettings settings = context.settings(flags);
+        new BackupControl(flags, context.console(), settings, new KeyspaceBackups(flags, settings))
+                .run();
     }
 }

@@ -7,6 +7,8 @@ import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.StatusRequest;
+import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
@@ -15,6 +17,7 @@ import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.insight.MainStoreNote;
 import dev.plinth.tools.print.EndpointHash;
 import dev.plinth.tools.print.EndpointHealth;
 import dev.plinth.tools.print.EndpointStatus;
@@ -70,10 +73,11 @@ record EndpointCommands(CtlContext context) {
         ClientSettings settings = context.settings(flags);
         Printer printer = context.output(flags).printer();
         List<String> endpoints = ClusterEndpoints.of(flags, settings);
+        MainStoreNote note = new MainStoreNote();
         BlockingQueue<EndpointHealth> responses = new LinkedBlockingQueue<>();
         for (String endpoint : endpoints) {
             ClientSettings one = settings.withEndpoints(List.of(endpoint));
-            Thread.ofVirtual().start(() -> responses.add(ask(flags, one, endpoint)));
+            Thread.ofVirtual().start(() -> responses.add(ask(flags, one, endpoint, note)));
         }
         List<EndpointHealth> inOrderOfCompletion = new ArrayList<>();
         try {
@@ -85,12 +89,14 @@ record EndpointCommands(CtlContext context) {
             throw ToolFailure.error("interrupted");
         }
         printer.endpointHealth(inOrderOfCompletion);
+        note.print(context.console(), MainStoreNote.STATUS);
         if (!inOrderOfCompletion.stream().allMatch(EndpointHealth::isHealthy)) {
             throw ToolFailure.error("unhealthy cluster");
         }
     }
 
-    private static EndpointHealth ask(ParsedFlags flags, ClientSettings settings, String endpoint) {
+    private static EndpointHealth ask(
+            ParsedFlags flags, ClientSettings settings, String endpoint, MainStoreNote note) {
         long start = System.nanoTime();
         try (EtcdClient client = EtcdClient.brief(settings)) {
             start = System.nanoTime(); // the login does not count
@@ -98,7 +104,8 @@ record EndpointCommands(CtlContext context) {
             requireQuorum(client, deadline);
             long took = System.nanoTime() - start;
             String alarms = alarms(client, deadline);
-            return new EndpointHealth(endpoint, alarms.isEmpty(), took, alarms);
+            String errors = alarms + shortages(note.ask(client));
+            return new EndpointHealth(endpoint, errors.isEmpty(), took, errors);
         } catch (CallFailure e) {
             return new EndpointHealth(endpoint, false, System.nanoTime() - start, e.text());
         } catch (RuntimeException e) {
@@ -121,6 +128,17 @@ record EndpointCommands(CtlContext context) {
                 throw e;
             }
         }
+    }
+
+    /** A store may refuse writes without an alarm. */
+    private static String shortages(StatusResponse status) {
+        List<String> found = new ArrayList<>();
+        for (String error : status.getErrorsList()) {
+            if (error.startsWith(Obstacle.ERROR_PREFIX)) {
+                found.add(error);
+            }
+        }
+        return String.join("; ", found);
     }
 
     private static String alarms(EtcdClient client, Deadline deadline) {
@@ -153,6 +171,7 @@ record EndpointCommands(CtlContext context) {
         ClientSettings settings = context.settings(flags);
         Printer printer = context.output(flags).printer();
         List<String> failures = new ArrayList<>();
+        MainStoreNote note = new MainStoreNote();
         List<EndpointStatus> responses =
                 askAll(
                         flags,
@@ -162,14 +181,16 @@ record EndpointCommands(CtlContext context) {
                         (client, endpoint) ->
                                 new EndpointStatus(
                                         endpoint,
-                                        client.call(
-                                                MaintenanceGrpc.getStatusMethod(),
-                                                StatusRequest.getDefaultInstance(),
-                                                deadline(flags))));
+                                        note.read(
+                                                client.call(
+                                                        MaintenanceGrpc.getStatusMethod(),
+                                                        StatusRequest.getDefaultInstance(),
+                                                        deadline(flags)))));
         // If every server failed, people do not need an empty table, but programs expect a list.
         if (!responses.isEmpty() || failures.isEmpty() || !printer.isForPeople()) {
             printer.endpointStatus(responses);
         }
+        note.print(context.console(), MainStoreNote.STATUS);
         if (!failures.isEmpty()) {
             throw ToolFailure.silent(ToolFailure.ERROR);
         }
@@ -180,21 +201,27 @@ record EndpointCommands(CtlContext context) {
         Printer printer = context.output(flags).printer();
         HashKVRequest request = HashKVRequest.newBuilder().setRevision(flags.number("rev")).build();
         List<String> failures = new ArrayList<>();
+        MainStoreNote note = new MainStoreNote();
         List<EndpointHash> responses =
                 askAll(
                         flags,
                         settings,
                         "hash",
                         failures,
-                        (client, endpoint) ->
-                                EndpointHash.of(
-                                        endpoint,
-                                        client.call(
-                                                MaintenanceGrpc.getHashKVMethod(),
-                                                request,
-                                                deadline(flags)),
-                                        request.getRevision()));
+                        (client, endpoint) -> {
+                            EndpointHash hash =
+                                    EndpointHash.of(
+                                            endpoint,
+                                            client.call(
+                                                    MaintenanceGrpc.getHashKVMethod(),
+                                                    request,
+                                                    deadline(flags)),
+                                            request.getRevision());
+                            var _ = note.ask(client);
+                            return hash;
+                        });
         printer.endpointHash(responses);
+        note.print(context.console(), MainStoreNote.ENDPOINTS);
         if (!failures.isEmpty()) {
             throw ToolFailure.error(failures.getLast());
         }

@@ -19,6 +19,7 @@ import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.insight.MainStoreNote;
 import io.grpc.Deadline;
 import java.util.List;
 import java.util.Locale;
@@ -40,7 +41,12 @@ record MaintenanceCommands(CtlContext context) {
 
     private void listAlarms(ParsedFlags flags) throws ToolFailure {
         flags.requireNoArguments("alarm list command accepts no arguments");
-        context.connected(flags, session -> session.printer().alarms(alarms(session)));
+        context.connected(
+                flags,
+                session -> {
+                    session.printer().alarms(alarms(session));
+                    MainStoreNote.after(session.client(), session.console(), MainStoreNote.STATUS);
+                });
     }
 
     private static AlarmResponse alarms(CtlSession session) throws CallFailure {
@@ -65,6 +71,10 @@ record MaintenanceCommands(CtlContext context) {
                                         .getAlarmsList());
                     }
                     session.printer().alarms(disarmed.build());
+                    MainStoreNote.after(
+                            session.client(),
+                            session.console(),
+                            "For one of them, run plinth ctl keyspace disarm NAME.");
                 });
     }
 
@@ -82,6 +92,7 @@ record MaintenanceCommands(CtlContext context) {
         ClientSettings settings = context.settings(flags);
         context.output(flags); // refuses an unknown --write-out, though no result uses it
         boolean isFailed = false;
+        MainStoreNote note = new MainStoreNote();
         for (String endpoint : ClusterEndpoints.of(flags, settings)) {
             long start = System.nanoTime();
             try (EtcdClient client =
@@ -96,6 +107,7 @@ record MaintenanceCommands(CtlContext context) {
                                 "Finished defragmenting etcd member[%s]. took %s"
                                         .formatted(endpoint, since(start)));
                 context.console().flush();
+                var _ = note.ask(client);
             } catch (CallFailure e) {
                 context.console()
                         .error(
@@ -104,6 +116,7 @@ record MaintenanceCommands(CtlContext context) {
                 isFailed = true;
             }
         }
+        note.print(context.console(), MainStoreNote.ENDPOINTS);
         if (isFailed) {
             throw ToolFailure.silent(ToolFailure.ERROR);
         }
@@ -171,6 +184,9 @@ record MaintenanceCommands(CtlContext context) {
                                 MaintenanceGrpc.getMoveLeaderMethod(),
                                 request,
                                 session.deadline()));
+        MainStoreNote note = new MainStoreNote();
+        var _ = note.read(status);
+        note.print(session.console(), "Their leaders spread over the members by themselves.");
         return true;
     }
 

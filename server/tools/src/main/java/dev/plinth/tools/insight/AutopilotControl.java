@@ -21,6 +21,7 @@ public final class AutopilotControl {
     private final ParsedFlags flags;
     private final Console console;
     private final Layout layout;
+    private final MainStoreNote note = new MainStoreNote();
 
     /** Checks the flags. */
     public AutopilotControl(ParsedFlags flags, Console console) throws ToolFailure {
@@ -52,6 +53,7 @@ public final class AutopilotControl {
                             ? "Autopilot is paused. An action that has begun still runs to its end."
                             : "Autopilot is resumed.");
         }
+        note.print(console, MainStoreNote.FLAG);
         List<String> deaf =
                 status.members().stream()
                         .filter(member -> member.state() == State.ALWAYS_ACTIVE)
@@ -81,6 +83,10 @@ public final class AutopilotControl {
                 throw ToolFailure.error(
                         "this endpoint is etcd, a proxy or an older Plinth, which has no autopilot"
                                 + " command; use the endpoint of another member");
+            }
+            // A pause holds for all stores.
+            if (flags.command().name().equals("status") && !flags.isGiven("keyspace")) {
+                var _ = note.ask(client);
             }
             return status;
         } catch (CallFailure e) {

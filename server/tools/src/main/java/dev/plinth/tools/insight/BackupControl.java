@@ -1,5 +1,7 @@
 package dev.plinth.tools.insight;
 
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
 import com.google.protobuf.StringValue;
 import dev.plinth.api.etcdserverpb.ClusterGrpc;
 import dev.plinth.api.etcdserverpb.Member;
@@ -11,6 +13,7 @@ import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.server.backup.BackupReport;
 import dev.plinth.server.backup.BackupStatus;
 import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.clients.call.OtherStores;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.cli.ParsedFlags;
@@ -32,22 +35,55 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** {@code backup status} and {@code backup now}. Both go to the leader, which makes the backup. */
+/**
+ * {@code backup status} and {@code backup now}. Both go to the leader of each store, which makes
+ * its backup.
+ */
 public final class BackupControl {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final int PARTS_PER_LINE = 50;
 
+    private static final int PROBLEMS_MAX = 20;
+
+    /**
+     * The backup of one keyspace.
+     *
+     * @param status null if its leader has given none
+     * @param problems why it cannot be restored, or keeps failing; empty if all is well
+     */
+    public record OfKeyspace(String name, @Nullable BackupStatus status, List<String> problems) {}
+
+    /** The backups of all keyspaces, each of which its own leader makes. */
+    public interface Keyspaces {
+        List<OfKeyspace> status() throws CallFailure;
+
+        /**
+         * Returns when all writes so far can be restored, or the time is up.
+         *
+         * @param waiting is told why it takes longer
+         */
+        List<OfKeyspace> now(boolean isFull, Deadline end, Consumer<String> waiting)
+                throws CallFailure;
+    }
+
+    private final Keyspaces keyspaces;
     private final ParsedFlags flags;
     private final Console console;
     private final ClientSettings settings;
     private final Layout layout;
     private final Set<String> told = new LinkedHashSet<>();
 
+    /** Whether the cluster has some, and {@code --keyspace} has not chosen one store. */
+    private boolean coversKeyspaces;
+
     /** Checks the flags. */
-    public BackupControl(ParsedFlags flags, Console console, ClientSettings settings)
+    public BackupControl(
+            ParsedFlags flags, Console console, ClientSettings settings, Keyspaces keyspaces)
             throws ToolFailure {
+        this.keyspaces = keyspaces;
         this.flags = flags;
         this.console = console;
         this.settings = settings;
@@ -75,19 +111,68 @@ public final class BackupControl {
         if (!status.isInCharge()) {
             throw ToolFailure.error("the leader has just changed; try again");
         }
-        if (layout == Layout.JSON) {
-            console.println(Layout.json(status));
-        } else if (layout == Layout.TABLE) {
-            console.print(Table.draw(List.of("backup", "state"), facts(status)));
-        } else {
-            facts(status)
-                    .forEach(fact ->
-                            console.println(
-                                    "%-11s %s".formatted(fact.getFirst() + ":", fact.getLast())));
+        List<OfKeyspace> others = coversKeyspaces ? keyspaces.status() : List.of();
+        List<List<String>> facts = facts(status);
+        if (!others.isEmpty()) {
+            facts.add(fact("keyspaces", summary(others)));
+            problems(others).forEach(problem -> facts.add(fact("problem", problem)));
         }
-        if (status.revision() == 0 || !status.problems().isEmpty()) {
+        if (layout == Layout.JSON) {
+            console.println(json(status, others));
+        } else if (layout == Layout.TABLE) {
+            console.print(Table.draw(List.of("backup", "state"), facts));
+        } else {
+            facts.forEach(fact ->
+                    console.println("%-11s %s".formatted(fact.getFirst() + ":", fact.getLast())));
+        }
+        if (status.revision() == 0 || !status.problems().isEmpty() || !problems(others).isEmpty()) {
             throw ToolFailure.silent(1);
         }
+    }
+
+    private static String json(BackupStatus main, List<OfKeyspace> others) {
+        if (others.isEmpty()) {
+            return Layout.json(main);
+        }
+        JsonObject json = JsonParser.parseString(Layout.json(main)).getAsJsonObject();
+        json.add("keyspaces", JsonParser.parseString(Layout.json(others)));
+        return Layout.json(json);
+    }
+
+    private static String summary(List<OfKeyspace> all) {
+        List<BackupStatus> known =
+                all.stream().map(OfKeyspace::status).filter(Objects::nonNull).toList();
+        return "%s of %s are restorable, at most %s behind, and were checked at most %s ago"
+                .formatted(
+                        known.stream().filter(each -> each.revision() > 0).count(),
+                        all.size(),
+                        seconds(
+                                known.stream()
+                                        .mapToDouble(BackupStatus::lagSeconds)
+                                        .max()
+                                        .orElse(0)),
+                        seconds(
+                                known.stream()
+                                        .mapToDouble(BackupStatus::checkedSeconds)
+                                        .reduce(0, Math::max)));
+    }
+
+    /** A target that is down fails for all keyspaces, so not each gets a line. */
+    private static List<String> problems(List<OfKeyspace> all) {
+        List<OfKeyspace> failing = all.stream().filter(each -> !each.problems().isEmpty()).toList();
+        List<String> lines = new ArrayList<>();
+        for (OfKeyspace each : failing.subList(0, Math.min(failing.size(), PROBLEMS_MAX))) {
+            lines.add(
+                    Layout.safe(
+                            "keyspace " + each.name() + ": " + String.join("; ", each.problems())));
+        }
+        if (failing.size() > PROBLEMS_MAX) {
+            lines.add(
+                    "and "
+                            + (failing.size() - PROBLEMS_MAX)
+                            + " more keyspaces, which --write-out json names");
+        }
+        return lines;
     }
 
     private static List<List<String>> facts(BackupStatus status) {
@@ -129,22 +214,35 @@ public final class BackupControl {
 
     private void now() throws CallFailure, ToolFailure {
         Deadline end = Deadline.after(flags.nanos("timeout"), TimeUnit.NANOSECONDS);
+        BackupStatus done = awaitStore(end);
+        if (layout != Layout.JSON) {
+            console.println(
+                    Layout.safe(
+                            "Backed up " + state(done) + " in history " + done.history() + "."));
+            console.flush();
+        }
+        List<OfKeyspace> others =
+                coversKeyspaces ? keyspaces.now(flags.isOn("full"), end, this::tell) : List.of();
+        if (layout == Layout.JSON) {
+            console.println(json(done, others));
+        } else if (!others.isEmpty()) {
+            long complete = others.stream().filter(each -> each.problems().isEmpty()).count();
+            console.println("Backed up " + complete + " of " + others.size() + " keyspaces.");
+        }
+        if (!problems(others).isEmpty()) {
+            throw ToolFailure.error(
+                    "not all keyspaces are backed up:\n  " + String.join("\n  ", problems(others)));
+        }
+    }
+
+    private BackupStatus awaitStore(Deadline end) throws CallFailure, ToolFailure {
         boolean hasFoundLeader = false;
         do {
             try (EtcdClient leader = leader()) {
                 hasFoundLeader = true;
                 BackupStatus done = hurry(leader, end);
                 if (done != null) {
-                    console.println(
-                            layout == Layout.JSON
-                                    ? Layout.json(done)
-                                    : Layout.safe(
-                                            "Backed up "
-                                                    + state(done)
-                                                    + " in history "
-                                                    + done.history()
-                                                    + "."));
-                    return;
+                    return done;
                 }
             } catch (CallFailure e) {
                 Status.Code code = e.status().getCode();
@@ -228,6 +326,7 @@ public final class BackupControl {
             ClientSettings one = settings.withEndpoints(List.of(endpoints.get(i)));
             try (EtcdClient client = EtcdClient.connect(one)) {
                 StatusResponse status = Questions.status(client, flags);
+                coversKeyspaces = !flags.isGiven("keyspace") && OtherStores.countIn(status) > 0;
                 long leader = leaderId(client, status);
                 if (leader == status.getHeader().getMemberId()) {
                     return EtcdClient.connect(one);

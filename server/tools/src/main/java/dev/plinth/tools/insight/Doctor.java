@@ -4,6 +4,7 @@ import dev.plinth.api.etcdserverpb.Member;
 import dev.plinth.server.insight.Checkup;
 import dev.plinth.server.insight.Diagnosis;
 import dev.plinth.server.insight.Diagnosis.Severity;
+import dev.plinth.server.insight.Examination;
 import dev.plinth.server.insight.InsightRequest;
 import dev.plinth.server.insight.latency.SlowCallReport;
 import dev.plinth.server.outbound.Endpoint;
@@ -80,6 +81,12 @@ public final class Doctor {
         if (flags.isOn("slow-calls")) {
             SlowCallTables tables = SlowCallTables.of(members, examined.values(), missing(members));
             console.print(layout == Layout.JSON ? Layout.json(tables) + "\n" : tables.text(layout));
+            if (examined.values().stream()
+                    .flatMap(checkup -> checkup.findings().stream())
+                    .anyMatch(finding -> finding.topic().equals(Examination.KEYSPACES))) {
+                console.error(
+                        "Note: this covers only the main store. Keyspaces keep no record of their slow calls.");
+            }
             return;
         }
         Findings findings = Findings.of(members, examined, missing(members));

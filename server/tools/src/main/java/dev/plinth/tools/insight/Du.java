@@ -36,6 +36,7 @@ public final class Du {
     private final Console console;
     private final Layout layout;
     private final InsightRequest request;
+    private final MainStoreNote note = new MainStoreNote();
 
     /** Checks the flags. */
     public Du(ParsedFlags flags, Console console) throws ToolFailure, CommandFailure {
@@ -63,12 +64,17 @@ public final class Du {
         } else {
             print(report);
         }
+        if (flags.isGiven("file")) {
+            MainStoreNote.ofDirectory(directory.resolve(flags.text("file")), console, "--file");
+        } else if (!flags.isGiven("keyspace")) {
+            note.print(console, MainStoreNote.FLAG);
+        }
     }
 
     private SpaceReport ofCluster(ClientSettings settings) throws ToolFailure {
         try (EtcdClient client = EtcdClient.connect(settings)) {
             // The scan has no time limit, so this finds out first whether anybody is there.
-            var _ = Questions.status(client, flags);
+            var _ = note.read(Questions.status(client, flags));
             SpaceReport report =
                     Questions.askStore(
                             client,

@@ -67,6 +67,7 @@ public final class Top {
     private final int intervals;
     private final int rows;
     private final InsightRequest request;
+    private final MainStoreNote note = new MainStoreNote();
     private final Map<String, EtcdClient> clients = new ConcurrentHashMap<>();
 
     /** Checks the flags. */
@@ -107,7 +108,7 @@ public final class Top {
                 client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)));
                 clients.put(endpoint, client);
                 // An endpoint that is down must not hold up the others for long.
-                var _ = Questions.status(client, flags);
+                var _ = note.read(Questions.status(client, flags));
             }
             long patience = flags.isSet("command-timeout") ? 0 : OVERLOAD_MILLIS;
             Deadline deadline = Questions.deadline(flags, request.millis() + patience);
@@ -169,6 +170,9 @@ public final class Top {
         }
         console.flush();
         failures.forEach(console::error);
+        if (!flags.isGiven("keyspace")) {
+            note.print(console, MainStoreNote.FLAG);
+        }
     }
 
     private List<TrafficRow> first(List<TrafficRow> all) {

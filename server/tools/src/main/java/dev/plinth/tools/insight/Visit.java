@@ -111,7 +111,10 @@ record Visit(
                             new MemberReport.Request("", MemberReport.Detail.FINDINGS),
                             Questions.deadline(flags, 0),
                             MemberReport.class);
-            findings.addAll(report == null ? List.of() : report.findings());
+            if (report != null) {
+                findings.removeIf(summary -> summary.topic().equals(Examination.KEYSPACES));
+                findings.addAll(report.findings());
+            }
         }
         // A keyspace's replica may have another ID than its member.
         return new Checkup(

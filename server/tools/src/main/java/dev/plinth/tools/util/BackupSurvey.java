@@ -16,6 +16,8 @@ import java.util.List;
 
 /** {@code backup list} and {@code backup verify}. */
 record BackupSurvey(Console console) {
+    static final String FOR_ONE = "For one of them, add /keyspaces/NAME to the path of --from.";
+
     private static final List<String> HEADERS =
             List.of(
                     "history",
@@ -31,10 +33,28 @@ record BackupSurvey(Console console) {
 
     void list(BackupSource source, ParsedFlags flags) throws IOException, ToolFailure {
         var _ = show(source, flags, false);
+        noteKeyspaces(source);
+    }
+
+    private void noteKeyspaces(BackupSource source) throws IOException {
+        int count = source.archive().keyspaces().size();
+        if (count > 0) {
+            console.error(
+                    "Note: this covers only the main store, and leaves out "
+                            + count
+                            + (count == 1 ? " keyspace. " : " keyspaces. ")
+                            + FOR_ONE);
+        }
     }
 
     void verify(BackupSource source, ParsedFlags flags) throws IOException, ToolFailure {
         List<Found> all = show(source, flags, true);
+        List<String> faulty = List.of();
+        if (flags.text("history").isEmpty()) {
+            faulty = new KeyspaceVerifier(source, console).run();
+        } else {
+            noteKeyspaces(source);
+        }
         if (all.stream().anyMatch(each -> !each.survey().problems().isEmpty())) {
             throw ToolFailure.error("the backup is damaged; the list shows what can be restored");
         }
@@ -44,6 +64,11 @@ record BackupSurvey(Console console) {
         }
         if (all.stream().allMatch(each -> each.survey().spans().isEmpty())) {
             throw ToolFailure.error("the backup has no complete copy yet");
+        }
+        if (!faulty.isEmpty()) {
+            throw ToolFailure.error(
+                    "the backup of these keyspaces is missing or damaged: "
+                            + String.join(", ", faulty));
         }
     }
 

@@ -16,6 +16,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.insight.MainStoreNote;
 import dev.plinth.tools.text.FileErrors;
 import dev.plinth.tools.text.WorkProgress;
 import java.io.IOException;
@@ -52,6 +53,7 @@ record DatabaseCommands(UtilContext context) {
         } else {
             try {
                 rewrite(file, flags);
+                MainStoreNote.ofDirectory(context.path(name), context.console(), "--data-dir");
                 return;
             } catch (DatabaseException | IOException e) {
                 reason = String.valueOf(e.getMessage());

@@ -13,6 +13,7 @@ import dev.plinth.tools.cli.GoNumbers;
 import dev.plinth.tools.cli.GoText;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.insight.MainStoreNote;
 import dev.plinth.tools.text.WorkProgress;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -54,6 +55,7 @@ final class MigrateCommand {
         StorageVersion target = target(flags.text("target-version"));
         Path data = context.path(flags.text("data-dir"));
         Path file = context.requireFile(DatabaseCommands.database(data).toString());
+        MainStoreNote.ofDirectory(data, context.console(), "--data-dir");
         try (Backend backend = context.openBackend(file, flags)) {
             Optional<StorageVersion> present = StorageVersion.detect(backend);
             if (present.isPresent() && present.get().equals(target)) {

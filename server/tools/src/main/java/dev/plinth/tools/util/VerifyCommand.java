@@ -11,6 +11,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.insight.MainStoreNote;
 import dev.plinth.walio.LogState;
 import dev.plinth.walio.Replay;
 import java.io.IOException;
@@ -54,6 +55,7 @@ record VerifyCommand(UtilContext context) {
             // As in etcdutl, this is no error: a member that has never run has no database.
             return;
         }
+        MainStoreNote.ofDirectory(data, context.console(), "--data-dir");
         Replay log;
         try {
             log = MemberLog.read(context.disk(), folder);

@@ -2,12 +2,20 @@ package dev.plinth.tools.keyspace;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.steward.survey.AutopilotStatus;
+import dev.plinth.tools.insight.Ctl;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class KeyspaceStatusTest extends OnFakeCluster {
@@ -99,5 +107,65 @@ class KeyspaceStatusTest extends OnFakeCluster {
                 .isEqualTo("Error: keyspace shop does not serve the call Du\n");
         assertThat(ctl("backup status --keyspace shop").err()).contains("the call BackupStatus");
         assertThat(ctl("top --keyspace shed").err()).contains("there is no keyspace shed");
+    }
+
+    @Test
+    void keyspaceThatARestoreHasLeftOutIsMissing() {
+        Keyspace.Origin orphan = new Keyspace.Origin(true, 0, true, Set.of(), Set.of());
+        cluster.catalog =
+                new Catalog(
+                        List.of(
+                                new Keyspace(
+                                        "shop",
+                                        1,
+                                        Keyspace.State.ACTIVE,
+                                        Address.NONE,
+                                        0,
+                                        1,
+                                        Map.of(),
+                                        0,
+                                        orphan)),
+                        Address.NONE,
+                        Set.of());
+        assertThat(keyspace("list")).containsPattern("shop .* missing").doesNotContain("active");
+        assertThat(keyspace("list -w json")).contains("\"state\":\"MISSING\"");
+        assertThat(failing("status")).containsPattern("shop +missing");
+    }
+
+    @Test
+    void refusalWithoutAnAlarmIsReported() {
+        keyspace("create shop --port 3000");
+        second.replica("shop").services().state().quota().limitTo(1);
+        assertThat(failing("status")).contains("degraded", "m2: " + Obstacle.QUOTA.text());
+
+        first.main.context().state().quota().limitTo(1);
+
+        assertThat(ctl("endpoint status").out()).contains(Obstacle.QUOTA.text());
+    }
+
+    @Test
+    void commandsOfOneStoreSayWhatTheyLeaveOut() {
+        List<String> commands = List.of("endpoint status", "endpoint hashkv", "defrag");
+        assertThat(commands)
+                .allSatisfy(words -> assertThat(ctl(words).err()).doesNotContain("Note"));
+        first.main.context().state().others().countWith(() -> 2, () -> 0);
+        assertThat(commands)
+                .allSatisfy(words -> {
+                    Ctl run = ctl(words);
+                    assertThat(run.code()).as(run.toString()).isZero();
+                    assertThat(run.err()).containsOnlyOnce("leaves out 2 keyspaces");
+                });
+    }
+
+    @Test
+    void theDoctorShowsTheFilesOfAReplacedReplica() throws IOException {
+        keyspace("create shop --port 3000");
+        Path aside = Files.createDirectory(first.folder.resolve("keyspaces/shop.a1.aside"));
+        Files.write(aside.resolve("db"), new byte[1 << 20]);
+        assertThat(ctl("doctor").out()).contains("replicas that were replaced take", "*.aside");
+        Files.delete(aside.resolve("db"));
+        Files.delete(aside);
+        assertThat(ctl("doctor").out()).doesNotContain("replaced");
+        keyspace("status");
     }
 }

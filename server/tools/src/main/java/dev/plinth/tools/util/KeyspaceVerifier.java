@@ -1,0 +1,143 @@
+package dev.plinth.tools.util;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.keyspaces.catalog.CatalogRows;
+import dev.plinth.keyspaces.catalog.CatalogStore;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.Failures;
+import dev.plinth.server.backup.restore.ContentCheck;
+import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.HistoryChoice;
+import dev.plinth.server.backup.restore.HistorySurvey;
+import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.tools.text.Console;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keyspaces' part of {@code backup verify}. The main store's backup says which keyspaces there
+ * are, because the folder of one may be gone.
+ */
+record KeyspaceVerifier(BackupSource source, Console console) {
+    /** Reads all objects of each keyspace, and returns the names of those that have a fault. */
+    List<String> run() throws IOException {
+        List<String> folders = source.archive().keyspaces();
+        Map<String, String> wanted = wanted(folders);
+        List<String> faulty = new ArrayList<>();
+        wanted.forEach((name, id) -> {
+            List<String> problems = problems(name, id);
+            problems.forEach(
+                    problem -> source.warn(SafeText.of("keyspace " + name + ": " + problem)));
+            if (!problems.isEmpty()) {
+                faulty.add(SafeText.of(name));
+            }
+        });
+        if (!wanted.isEmpty()) {
+            console.error(
+                    (wanted.size() - faulty.size())
+                            + " of "
+                            + wanted.size()
+                            + " keyspaces have an intact backup.");
+        }
+        List<String> unlisted = folders.stream().filter(name -> !wanted.containsKey(name)).toList();
+        if (!unlisted.isEmpty()) {
+            console.error(
+                    "Note: this leaves out keyspaces that the main store's backup does not list, such as deleted ones: "
+                            + SafeText.of(String.join(", ", unlisted))
+                            + ". "
+                            + BackupSurvey.FOR_ONE);
+        }
+        return faulty;
+    }
+
+    /** Their cluster IDs by their names. An ID is empty if the main store's backup cannot tell. */
+    private Map<String, String> wanted(List<String> folders) {
+        Map<String, String> wanted = new TreeMap<>();
+        try {
+            CatalogCollector rows = new CatalogCollector();
+            HistoryChoice.Extent newest = source.choice().choose("", Goal.NEWEST, _ -> {});
+            var _ = new Replay(source.archive(), newest.history(), Goal.NEWEST, rows, rows).run();
+            for (Keyspace each : CatalogStore.catalogOf(rows.found).keyspaces()) {
+                if (each.state() == Keyspace.State.ACTIVE) {
+                    wanted.put(each.name(), MemberIds.text(each.clusterId()));
+                }
+            }
+        } catch (IOException e) {
+            if (!folders.isEmpty()) {
+                source.warn(
+                        "cannot read the list of keyspaces, so one without a folder goes unnoticed: "
+                                + SafeText.of(Failures.text(e)));
+            }
+            folders.forEach(name -> wanted.put(name, ""));
+        }
+        return wanted;
+    }
+
+    private List<String> problems(String name, String id) {
+        List<String> problems = new ArrayList<>();
+        try {
+            Archive archive = source.archive().ofKeyspace(name);
+            HistoryChoice choice = new HistoryChoice(archive);
+            if (!id.isEmpty()) {
+                choice.keepKeyspace(id);
+                var _ = choice.choose("", Goal.NEWEST, _ -> {});
+            }
+            for (HistoryChoice.Extent extent : choice.named("")) {
+                ContentCheck check = ContentCheck.of(archive, extent.history(), source);
+                problems.addAll(HistorySurvey.of(archive, extent.history(), check).problems());
+                check.locked().values().stream().limit(1).forEach(problems::add);
+            }
+        } catch (IOException e) {
+            problems.add(Failures.text(e));
+        }
+        return problems;
+    }
+
+    /** Keeps the catalog's rows of a replay. The survey of the main store has shown its faults. */
+    private static final class CatalogCollector implements Replay.Receiver, Replay.Observer {
+        private final Map<String, ByteString> found = new TreeMap<>();
+
+        @Override
+        public void reset() {
+            found.clear();
+        }
+
+        @Override
+        public void row(SchemaBucket bucket, MemorySegment key, @Nullable MemorySegment value) {
+            if (bucket != SchemaBucket.CLUSTER) {
+                return;
+            }
+            String text = new String(key.toArray(ValueLayout.JAVA_BYTE), UTF_8);
+            if (text.startsWith(CatalogRows.PREFIX)) {
+                found.compute(
+                        text.substring(CatalogRows.PREFIX.length()),
+                        (_, _) ->
+                                value == null
+                                        ? null
+                                        : ByteString.copyFrom(
+                                                value.toArray(ValueLayout.JAVA_BYTE)));
+            }
+        }
+
+        @Override
+        public void pause(boolean isComplete) {}
+
+        @Override
+        public void progress(long done, long total) {}
+
+        @Override
+        public void warn(String problem) {}
+    }
+}
