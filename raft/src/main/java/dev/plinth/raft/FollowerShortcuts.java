@@ -25,6 +25,8 @@ final class FollowerShortcuts {
     /** Whether that offer said that a voter does not keep up. */
     private boolean isVoterBehind;
 
+    private boolean takesTermProposals;
+
     /** The leader's highest declaration. */
     private long declared;
 
@@ -49,6 +51,7 @@ final class FollowerShortcuts {
         isOffered = false;
         takingPart = 0;
         isVoterBehind = false;
+        takesTermProposals = false;
         announced = 0;
         reads.reset();
         forgetDeclaration();
@@ -77,6 +80,11 @@ final class FollowerShortcuts {
         return raft.lead != Raft.NONE && Long.bitCount(takingPart) > voters().size() / 2;
     }
 
+    /** Whether the leader of this term has said that it understands a {@link TermProposal}. */
+    boolean leaderTakesTermProposals() {
+        return takesTermProposals;
+    }
+
     private IdSet voters() {
         return raft.tracker.config().voters().incoming();
     }
@@ -88,7 +96,8 @@ final class FollowerShortcuts {
         }
         isOffered = true;
         takingPart = heartbeat.index();
-        isVoterBehind = heartbeat.logTerm() != 0;
+        isVoterBehind = (heartbeat.logTerm() & Notice.VOTER_IS_BEHIND) != 0;
+        takesTermProposals = (heartbeat.logTerm() & Notice.TAKES_TERM_PROPOSALS) != 0;
         return Notice.ACCEPTANCE.to(heartbeat.from()).index(storedInTerm());
     }
 

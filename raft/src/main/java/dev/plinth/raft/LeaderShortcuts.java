@@ -98,7 +98,9 @@ final class LeaderShortcuts {
         return Notice.OFFER
                 .to(member)
                 .index(isSettled() ? takingPart() : 0)
-                .logTerm(lag.allKeepUp() ? 0 : 1);
+                .logTerm(
+                        Notice.TAKES_TERM_PROPOSALS
+                                | (lag.allKeepUp() ? 0 : Notice.VOTER_IS_BEHIND));
     }
 
     // ---------------------------------------------------------------- commits

@@ -211,6 +211,10 @@ public final class Message {
             this.type = type;
         }
 
+        long rejectHint() {
+            return rejectHint;
+        }
+
         MessageType type() {
             return type;
         }

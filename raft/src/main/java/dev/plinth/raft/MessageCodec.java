@@ -115,7 +115,7 @@ final class MessageCodec {
 
     private static int writeBeforeEntries(Message m, byte[] dst, int pos, WireForm form) {
         boolean writesZeros = form == WireForm.V3_5;
-        pos = Wire.putField(dst, pos, 1, m.type().number());
+        pos = Wire.putField(dst, pos, 1, TermProposal.typeOnWire(m).number());
         pos = putScalar(dst, pos, 2, m.to(), writesZeros);
         pos = putScalar(dst, pos, 3, m.from(), writesZeros);
         pos = putScalar(dst, pos, 4, m.term(), writesZeros);
@@ -202,7 +202,7 @@ final class MessageCodec {
         if (!responses.isEmpty()) {
             m.responses(List.copyOf(responses));
         }
-        return m.build(type);
+        return m.build(TermProposal.typeOf(type, m));
     }
 
     /** Adds an element. Most lists end with none or one, and need no list that can grow. */

@@ -15,7 +15,7 @@ enum Notice {
     /**
      * On a heartbeat: this leader allows the shortcuts. The index has one bit for each voter that
      * takes part, in the order of their ids. It is 0 while the configuration changes. The log term
-     * is 1 while the leader declares nothing because a voter does not keep up.
+     * has the bits {@link #VOTER_IS_BEHIND} and {@link #TAKES_TERM_PROPOSALS}.
      */
     OFFER(1),
 
@@ -46,6 +46,12 @@ enum Notice {
 
     /** Like {@link #READ}, but the sender may not complete it soon, so the leader asks too. */
     READ_BOTH_WAYS(7);
+
+    /** The leader declares nothing, because a voter does not keep up. */
+    static final long VOTER_IS_BEHIND = 1;
+
+    /** The leader understands a {@link TermProposal}. */
+    static final long TAKES_TERM_PROPOSALS = 2;
 
     private static final Notice[] VALUES = values();
 

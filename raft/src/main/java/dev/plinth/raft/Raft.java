@@ -214,8 +214,9 @@ final class Raft {
             if (m.term() != 0) {
                 throw out.fatal("term should not be set when sending %s (was %d)", type, m.term());
             }
-            // Forwarded requests have no term: the leader accepts them whatever ours is.
-            if (type != MessageType.PROP && type != MessageType.READ_INDEX) {
+            // Ordinary forwarded requests have no term: the leader accepts them whatever ours is.
+            boolean isForwarded = type == MessageType.PROP || type == MessageType.READ_INDEX;
+            if (!isForwarded || TermProposal.is(m)) {
                 m.term(term);
             }
         }

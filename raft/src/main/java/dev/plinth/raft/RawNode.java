@@ -142,6 +142,31 @@ public final class RawNode {
     }
 
     /**
+     * Whether {@link #proposeInTerm} may be called. A follower needs {@link
+     * RaftConfig#oneRoundTrip}, and a leader that has offered this in a heartbeat.
+     */
+    public boolean canProposeInTerm() {
+        return isLeader() || raft.followerShortcuts.leaderTakesTermProposals();
+    }
+
+    /**
+     * Like {@link #propose(List)}, but the entries enter the log in the current term or never. If
+     * an entry of a later term is committed before them, they are lost and may be proposed again.
+     *
+     * @throws RaftException if the proposal was dropped
+     * @throws IllegalStateException unless {@link #canProposeInTerm}
+     */
+    public void proposeInTerm(List<Entry> proposals) throws RaftException {
+        if (isLeader()) {
+            raft.leader().propose(proposals);
+        } else if (canProposeInTerm()) {
+            raft.step(TermProposal.of(raft.id, List.copyOf(proposals)));
+        } else {
+            throw new IllegalStateException("the leader does not take proposals for one term");
+        }
+    }
+
+    /**
      * Like {@link Entry#proposal(byte[], int, int)}, for the next call of {@link #propose(List)}. A
      * leader then appends this very object, instead of a copy with its term and index.
      *

@@ -45,7 +45,8 @@ final class ForwardedCheck {
             return;
         }
         ConsensusMember raft = member.member();
-        long term = raft.leaderId() == raft.memberId() ? raft.raftTerm() : 0;
+        boolean isForThisTerm = message.term() == 0 || message.term() == raft.raftTerm();
+        long term = isForThisTerm && raft.leaderId() == raft.memberId() ? raft.raftTerm() : 0;
         boolean mayBeFull = missingBytes >= queueBytesMax;
         for (Entry entry : message.entries()) {
             // raft may replace a change of the members with an empty entry.

@@ -151,7 +151,7 @@ public enum PlantedBug {
             in(
                     "dev.plinth.server.replication.proposals.ProposalQueue",
                     "mayEnter",
-                    returning("isInTime", 1).andThen(returning("isAwaited", 1))),
+                    returning("beginAttempt", 1).andThen(returning("isAwaited", 1))),
             in(
                     "dev.plinth.server.replication.proposals.ProposalQueue",
                     "forgetLate",
@@ -243,6 +243,17 @@ public enum PlantedBug {
                     "dev.plinth.server.replication.proposals.ForwardedProposals",
                     "isFull",
                     withResultOf("limitBytes", 1))),
+
+    /** After a snapshot, a member repeats proposals that the snapshot contains. */
+    WRITE_IN_SNAPSHOT_REPEATED(
+            in(
+                    "dev.plinth.server.replication.proposals.ProposalQueue",
+                    "forgetAttempts",
+                    atStart(CodeBuilder::return_))),
+
+    /** A forwarded proposal enters the log in a later term, although its sender repeats it. */
+    PROPOSAL_OUTLIVES_ITS_TERM(
+            in("dev.plinth.raft.TermProposal", "is", atStart(code -> code.iconst_0().ireturn()))),
 
     /** A compaction deletes revisions that a start needs to bring the saved index up to date. */
     COMPACTION_OVERTAKES_SAVED_INDEX(

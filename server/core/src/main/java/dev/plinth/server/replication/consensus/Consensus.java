@@ -429,6 +429,14 @@ public final class Consensus implements AutoCloseable {
         return (hasNoRival ? ticks : 2L * ticks + ETCD_LATE_TICKS) * settings.tickNanos();
     }
 
+    private void repeatLostProposals(long term) {
+        // A proposal whose result is still held would look lost.
+        responses.release();
+        if (proposals.repeatLostBefore(term)) {
+            raft.wake();
+        }
+    }
+
     private void listen(Hooks hooks) {
         parts.backend().onCheckpoint(snapshots::checkpointed);
         raft.onStatus(new LeadershipListener(hooks)::changed);
@@ -437,6 +445,7 @@ public final class Consensus implements AutoCloseable {
                 new ApplyLoop.Events() {
                     @Override
                     public void termBegun(long term) {
+                        repeatLostProposals(term);
                         RaftStatus status = raft.status();
                         if (status.isLeader() && status.term() == term) {
                             hooks.leadershipBegun(term, leaseExtensionNanos(status));
@@ -469,6 +478,7 @@ public final class Consensus implements AutoCloseable {
 
                     @Override
                     public void restored(Snapshot snapshot, Backend backend, ClusterView view) {
+                        proposals.forgetAttempts();
                         snapshots.restored(snapshot.index());
                         backend.onCheckpoint(snapshots::checkpointed);
                         transport.setMembers(view);

@@ -209,6 +209,10 @@ public final class RaftLoop implements Agent {
         return true;
     }
 
+    void wake() {
+        inbox.wake();
+    }
+
     /** Call this after adding a waiter that only a tick would time out. */
     void waiterAdded() {
         if (rest.isAllowed()) {

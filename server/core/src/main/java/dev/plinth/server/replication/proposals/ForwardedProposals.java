@@ -50,6 +50,9 @@ public final class ForwardedProposals {
     private long bytes;
     private volatile long publishedBytes;
 
+    /** The term in which the queue was last cleared of proposals for other terms. */
+    private long checkedTerm;
+
     // The drops since the last warning.
     private long unreported;
     private String lastReason = "";
@@ -79,6 +82,9 @@ public final class ForwardedProposals {
     }
 
     public void add(Message proposal, long dataBytes, long receivedNanos) {
+        if (isOfOtherTerm(proposal)) {
+            return;
+        }
         if (isFull()) {
             drop(proposal, "too many of them wait; give all members the same memory");
             return;
@@ -87,6 +93,21 @@ public final class ForwardedProposals {
         entries += proposal.entries().size();
         bytes += dataBytes;
         publish();
+    }
+
+    /** Its sender proposes such a one again, so it must not enter the log, and is no loss. */
+    private boolean isOfOtherTerm(Message proposal) {
+        return proposal.term() != 0 && proposal.term() != node.term();
+    }
+
+    private void discardOfOtherTerms() {
+        for (int left = queue.size(); left > 0; left--) {
+            if (isOfOtherTerm(queue.element().message())) {
+                var _ = take();
+            } else {
+                queue.add(queue.remove());
+            }
+        }
     }
 
     private void publish() {
@@ -119,6 +140,10 @@ public final class ForwardedProposals {
         }
         boolean isLeader = node.isLeader();
         int before = queue.size();
+        if (checkedTerm != node.term()) {
+            checkedTerm = node.term();
+            discardOfOtherTerms();
+        }
         dropLate(nowNanos, isLeader);
         if (node.takesProposals() && isLeader) {
             append();

@@ -23,7 +23,10 @@ import java.util.function.BooleanSupplier;
  * have written something else since, and the old value would overwrite it. So we check each
  * proposal's deadline immediately before appending it.
  *
- * <p>Only the raft loop uses this, except for {@link #offer}.
+ * <p>Where raft can, it binds each proposal to the current term. One that a change of the leader
+ * has lost is then known to be lost, and returns to this queue.
+ *
+ * <p>Only the raft loop uses this, except where a method says otherwise.
  */
 public final class ProposalQueue {
     private static final int PROPOSALS_MAX = 1 << 14;
@@ -78,6 +81,31 @@ public final class ProposalQueue {
         }
         waitingBytes.addAndGet(proposal.entryLength());
         return true;
+    }
+
+    /**
+     * Queues again the proposals of earlier terms that have no result. The apply loop calls this at
+     * the first entry of a term, when it has completed the waiters of all earlier entries.
+     *
+     * @return whether there were any
+     */
+    public boolean repeatLostBefore(long term) {
+        List<Proposal> lost = waiters.endAttemptsBefore(term);
+        for (Proposal proposal : lost) {
+            if (!offer(proposal)) {
+                waiters.fail(
+                        proposal.requestId(), RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
+            }
+        }
+        return !lost.isEmpty();
+    }
+
+    /**
+     * Makes sure that nothing proposed so far is repeated. The apply loop calls this when a
+     * snapshot has replaced entries, because any of these proposals may have been among them.
+     */
+    public void forgetAttempts() {
+        var _ = waiters.endAttemptsBefore(Long.MAX_VALUE);
     }
 
     /** Size of the waiting proposals. Any thread. */
@@ -140,7 +168,11 @@ public final class ProposalQueue {
 
     private void propose(RawNode node) {
         try {
-            node.propose(entries);
+            if (node.canProposeInTerm()) {
+                node.proposeInTerm(entries);
+            } else {
+                node.propose(entries);
+            }
         } catch (RaftException e) {
             RefusedException reason =
                     isRemoved.getAsBoolean()
@@ -157,7 +189,8 @@ public final class ProposalQueue {
      */
     private boolean mayEnter(Proposal proposal, RawNode node, long nowNanos) {
         long id = proposal.requestId();
-        if (!waiters.isInTime(id, nowNanos)) {
+        long boundTo = node.canProposeInTerm() ? node.term() : WaitRegistry.ANY_TERM;
+        if (!waiters.beginAttempt(id, boundTo, nowNanos)) {
             return false;
         }
         if (!proposal.isAwaited()) {

@@ -5,6 +5,7 @@ import dev.plinth.server.state.apply.Waiters;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
@@ -17,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * apply loop rarely wait for each other. No waiter is called with a lock held.
  */
 public final class WaitRegistry implements Waiters {
+    /** Stands for the term of a proposal that has no attempt, or one that is bound to no term. */
+    static final long ANY_TERM = 0;
+
     private static final int STRIPES = 16;
     private static final int SLOTS_MIN = 8;
 
@@ -32,7 +36,7 @@ public final class WaitRegistry implements Waiters {
     public void register(Proposal proposal, long startNanos, long deadlineNanos) {
         Stripe stripe = stripe(proposal.requestId());
         synchronized (stripe) {
-            stripe.add(proposal, startNanos, deadlineNanos);
+            stripe.add(proposal, startNanos, deadlineNanos, ANY_TERM);
         }
     }
 
@@ -55,13 +59,37 @@ public final class WaitRegistry implements Waiters {
         return waiting != null && waiting.mayReturn(bytes);
     }
 
-    /** Whether a proposal is waiting and its deadline has not passed. */
-    boolean isInTime(long requestId, long nowNanos) {
+    /**
+     * Notes that a proposal is about to be passed to raft. Returns false if it must not be, because
+     * it no longer waits or its deadline has passed.
+     *
+     * @param term the only term in which it can enter the log, or {@link #ANY_TERM}
+     */
+    boolean beginAttempt(long requestId, long term, long nowNanos) {
         Stripe stripe = stripe(requestId);
         synchronized (stripe) {
             int at = stripe.find(requestId);
-            return at >= 0 && stripe.deadlines[at] - nowNanos > 0;
+            if (at < 0 || stripe.deadlines[at] - nowNanos <= 0) {
+                return false;
+            }
+            stripe.terms[at] = term;
+            return true;
         }
+    }
+
+    /**
+     * Ends the attempts that were bound to a term before this one, and returns their proposals,
+     * oldest first. They go on waiting.
+     */
+    List<Proposal> endAttemptsBefore(long term) {
+        List<Started> ended = new ArrayList<>();
+        for (Stripe stripe : stripes) {
+            synchronized (stripe) {
+                stripe.endAttemptsBefore(term, ended);
+            }
+        }
+        ended.sort(Comparator.comparingLong(Started::startNanos));
+        return ended.stream().map(Started::proposal).toList();
     }
 
     @Override
@@ -85,13 +113,13 @@ public final class WaitRegistry implements Waiters {
      * receives the start time of each.
      */
     public int expire(long nowNanos, LongFunction<RefusedException> reason) {
-        List<Late> late = new ArrayList<>();
+        List<Started> late = new ArrayList<>();
         for (Stripe stripe : stripes) {
             synchronized (stripe) {
                 stripe.takeLate(nowNanos, late);
             }
         }
-        for (Late waiting : late) {
+        for (Started waiting : late) {
             waiting.proposal().failed(reason.apply(waiting.startNanos()));
         }
         return late.size();
@@ -139,13 +167,14 @@ public final class WaitRegistry implements Waiters {
         return stripes[(int) requestId & (STRIPES - 1)];
     }
 
-    private record Late(Proposal proposal, long startNanos) {}
+    private record Started(Proposal proposal, long startNanos) {}
 
     /** A hash table with linear probing and backward-shift deletion, at most half full. */
     private static final class Stripe {
         private @Nullable Proposal[] table = new Proposal[SLOTS_MIN];
         private long[] starts = new long[table.length];
         private long[] deadlines = new long[table.length];
+        private long[] terms = new long[table.length];
         private int count;
 
         int find(long id) {
@@ -162,7 +191,7 @@ public final class WaitRegistry implements Waiters {
             }
         }
 
-        void add(Proposal proposal, long startNanos, long deadlineNanos) {
+        void add(Proposal proposal, long startNanos, long deadlineNanos, long term) {
             if (2 * (count + 1) > table.length) {
                 resize(2 * table.length);
             }
@@ -173,6 +202,7 @@ public final class WaitRegistry implements Waiters {
             table[at] = proposal;
             starts[at] = startNanos;
             deadlines[at] = deadlineNanos;
+            terms[at] = term;
             count++;
         }
 
@@ -194,6 +224,7 @@ public final class WaitRegistry implements Waiters {
                     table[hole] = moved;
                     starts[hole] = starts[next];
                     deadlines[hole] = deadlines[next];
+                    terms[hole] = terms[next];
                     hole = next;
                 }
                 next = (next + 1) & mask;
@@ -202,16 +233,26 @@ public final class WaitRegistry implements Waiters {
             return removed;
         }
 
-        void takeLate(long nowNanos, List<Late> late) {
+        void takeLate(long nowNanos, List<Started> late) {
             int before = late.size();
             for (int i = 0; count > 0 && i < table.length; i++) {
                 Proposal waiting = table[i];
                 if (waiting != null && deadlines[i] - nowNanos <= 0) {
-                    late.add(new Late(waiting, starts[i]));
+                    late.add(new Started(waiting, starts[i]));
                 }
             }
             for (int i = before; i < late.size(); i++) {
                 remove(late.get(i).proposal().requestId());
+            }
+        }
+
+        void endAttemptsBefore(long term, List<Started> ended) {
+            for (int i = 0; count > 0 && i < table.length; i++) {
+                Proposal waiting = table[i];
+                if (waiting != null && terms[i] != ANY_TERM && terms[i] < term) {
+                    terms[i] = ANY_TERM;
+                    ended.add(new Started(waiting, starts[i]));
+                }
             }
         }
 
@@ -230,14 +271,16 @@ public final class WaitRegistry implements Waiters {
             @Nullable Proposal[] old = table;
             long[] oldStarts = starts;
             long[] oldDeadlines = deadlines;
+            long[] oldTerms = terms;
             table = new Proposal[slots];
             starts = new long[table.length];
             deadlines = new long[table.length];
+            terms = new long[table.length];
             count = 0;
             for (int i = 0; i < old.length; i++) {
                 Proposal waiting = old[i];
                 if (waiting != null) {
-                    add(waiting, oldStarts[i], oldDeadlines[i]);
+                    add(waiting, oldStarts[i], oldDeadlines[i], oldTerms[i]);
                 }
             }
         }
