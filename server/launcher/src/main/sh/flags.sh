@@ -201,6 +201,8 @@ collector_flags() {
 #   ProfileDelayFactor
 #                     A method for which the AOT cache has no usable profile gets one after 10,000 calls, not 50,000.
 #   CompactHeaders    Object headers of 8 instead of 12 bytes.
+#   -Xlog:async       A thread of its own writes the JVM's log. Otherwise a full pipe would block the thread that logs,
+#                     and during a collection all of them.
 #   unsafe access     Netty and protobuf still use sun.misc.Unsafe. Without the flag, each start prints warnings.
 server_flags() {
   find_resources
@@ -214,6 +216,7 @@ server_flags() {
     -XX:-ProfileInterpreter \
     -XX:+UseCompactObjectHeaders -XX:+ExitOnOutOfMemoryError \
     -XX:TrimNativeHeapInterval=5000 -XX:-UsePerfData --sun-misc-unsafe-memory-access=allow
+  user_sets -Xlog:async || echo -Xlog:async
 }
 
 # With the server's small young generation, the load's own pauses would show in the latencies.

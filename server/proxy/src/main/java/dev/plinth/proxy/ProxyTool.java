@@ -2,11 +2,11 @@ package dev.plinth.proxy;
 
 import dev.plinth.server.boot.discovery.DnsNameService;
 import dev.plinth.server.boot.process.InitDaemon;
+import dev.plinth.server.boot.process.LogSetup;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
 import dev.plinth.server.shared.observe.SinkLoggerFinder;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
@@ -25,6 +25,8 @@ public final class ProxyTool {
         JdkSettings.apply();
         Log log = new Log(SinkLoggerFinder.processSink(), "");
         SinkLoggerFinder.adoptJavaUtilLogging(false);
+        LogSetup.writeInBackground(SinkLoggerFinder.processSink());
+        Runtime.getRuntime().addShutdownHook(new Thread(log::drain, "last lines"));
         List<String> words = ProcessWords.of(decoded);
         ProxyContext context =
                 new ProxyContext(
@@ -49,12 +51,7 @@ public final class ProxyTool {
     }
 
     private static void tellEverything() {
-        SinkLoggerFinder.processSink()
-                .configure(
-                        new LogSink.Settings(
-                                LogLevel.DEBUG,
-                                LogSink.Format.JSON,
-                                List.of(LogSink.standardError())));
+        SinkLoggerFinder.processSink().setLevel(LogLevel.DEBUG);
         SinkLoggerFinder.adoptJavaUtilLogging(true);
     }
 

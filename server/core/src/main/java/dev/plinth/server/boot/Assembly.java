@@ -125,6 +125,7 @@ final class Assembly {
         MemberCore core = wired.core();
         Consensus consensus = core.consensus();
         extensions.opened(wired.files());
+        lifecycle.beforeHalt(extensions::halting);
         NettyPeerTransport transport =
                 peerPort.transport(
                         engine.membership(),
@@ -135,6 +136,10 @@ final class Assembly {
                         threads.transfers());
         FixedMetrics.register(metrics, config);
         ProcessMetrics.register(metrics);
+        metrics.counter(
+                "plinth_log_dropped_lines_total",
+                "Lines that the log has dropped, because an output was blocked, slow or full.",
+                log::droppedLines);
         if (config.gates().isOn(Gate.INITIAL_CORRUPT_CHECK)) {
             peerPort.turnAway();
         }

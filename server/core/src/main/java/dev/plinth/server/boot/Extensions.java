@@ -149,4 +149,9 @@ final class Extensions implements MemberExtension {
             each.stopping(isSignalled);
         }
     }
+
+    @Override
+    public void halting() {
+        all.forEach(MemberExtension::halting);
+    }
 }

@@ -4,6 +4,7 @@ import dev.plinth.server.boot.process.DefaultRoute;
 import dev.plinth.server.boot.process.FlagWarnings;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.boot.process.LogSetup;
+import dev.plinth.server.boot.process.ProcessEnd;
 import dev.plinth.server.boot.process.VersionReport;
 import dev.plinth.server.boot.warmup.WarmUp;
 import dev.plinth.server.secrets.Secrets;
@@ -52,7 +53,16 @@ final class ServerProcess {
 
     /** Returns the exit code. */
     static int runMember(List<String> arguments) {
-        return new ServerProcess(System.getenv()).run(arguments);
+        ServerProcess process = new ServerProcess(System.getenv());
+        int code = FAILED;
+        try {
+            code = process.run(arguments);
+        } catch (RuntimeException | Error e) {
+            // The JVM would print it into a queue that nobody drains.
+            process.log.error("bootstrap failed", e);
+        }
+        ProcessEnd.beforeExit(process.log, code);
+        return code;
     }
 
     private int run(List<String> arguments) {
@@ -130,6 +140,7 @@ final class ServerProcess {
         String host = AdvertisedHost.apply(values, DefaultRoute::address);
         ServerConfig config = ConfigRules.conclude(values);
         LogSetup.configure(sink, config.log());
+        LogSetup.writeInBackground(sink);
         if (host != null) {
             log.info("detected default host for advertise", "host", host);
         }

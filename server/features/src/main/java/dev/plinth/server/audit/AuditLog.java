@@ -48,6 +48,7 @@ public final class AuditLog implements AutoCloseable {
                 new AuditQueue(
                         file,
                         (keyspace, lines) -> AuditLine.ofLost(keyspace, lines, clock),
+                        clock::monotonicNanos,
                         metrics,
                         log);
         this.log = log;

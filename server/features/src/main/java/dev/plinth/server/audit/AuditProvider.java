@@ -51,6 +51,11 @@ public final class AuditProvider implements ExtensionProvider {
             }
 
             @Override
+            public void halting() {
+                Objects.requireNonNull(audit).close();
+            }
+
+            @Override
             public MemberExtension forKeyspace(KeyspaceHost keyspace) {
                 AuditLog shared = Objects.requireNonNull(audit);
                 return new MemberExtension() {

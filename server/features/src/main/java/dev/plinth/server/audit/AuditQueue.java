@@ -11,6 +11,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 
 /**
  * The lines between the calls and the file. Any thread adds them, and never waits for the disk. One
@@ -31,6 +33,9 @@ final class AuditQueue {
 
     private static final int ASSURED_BYTES = 8 << 10;
 
+    /** A write that lasts longer counts as failing: a pipe that is not read reports no error. */
+    static final long HANG_NANOS = TimeUnit.SECONDS.toNanos(2);
+
     /** Makes the line that stands for a store's dropped ones. */
     interface LostLine {
         String of(String keyspace, long lines);
@@ -50,6 +55,7 @@ final class AuditQueue {
 
     private final Target target;
     private final LostLine lostLine;
+    private final LongSupplier nanos;
     private final Counter lostLines;
     private final Log log;
 
@@ -63,8 +69,11 @@ final class AuditQueue {
     private ByteBuffer unwritten = ByteBuffer.allocate(0);
 
     private volatile boolean isFailing;
+    private volatile boolean isWriting;
+    private volatile long writeBeganNanos;
 
-    AuditQueue(Target target, LostLine lostLine, Metrics metrics, Log log) {
+    AuditQueue(Target target, LostLine lostLine, LongSupplier nanos, Metrics metrics, Log log) {
+        this.nanos = nanos;
         this.target = target;
         this.lostLine = lostLine;
         this.log = log;
@@ -74,8 +83,12 @@ final class AuditQueue {
                         "Lines that the audit log has dropped, because its disk was slow or full.");
         metrics.gauge(
                 "plinth_audit_failing",
-                "1 if the last write to the audit log has failed.",
-                () -> isFailing ? 1 : 0);
+                "1 if the last write to the audit log has failed, or hangs.",
+                () -> isFailing || hangs() ? 1 : 0);
+    }
+
+    private boolean hangs() {
+        return isWriting && nanos.getAsLong() - writeBeganNanos > HANG_NANOS;
     }
 
     void add(String keyspace, String line) {
@@ -106,6 +119,8 @@ final class AuditQueue {
      * @return false if the target has failed; call this again later
      */
     boolean write() {
+        writeBeganNanos = nanos.getAsLong();
+        isWriting = true;
         try {
             if (unwritten.hasRemaining()) {
                 target.write(unwritten);
@@ -123,6 +138,8 @@ final class AuditQueue {
             }
             isFailing = true;
             return false;
+        } finally {
+            isWriting = false;
         }
         if (isFailing) {
             log.info("the audit log can be written again");

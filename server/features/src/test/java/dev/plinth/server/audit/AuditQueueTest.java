@@ -9,6 +9,8 @@ import dev.plinth.server.testing.CapturedLog;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class AuditQueueTest {
@@ -19,11 +21,15 @@ class AuditQueueTest {
             new AuditQueue(
                     this::write,
                     (keyspace, lost) -> keyspace + "lost " + lost + "\n",
+                    () -> this.nanos,
                     metrics,
                     log.log());
     private long room = Long.MAX_VALUE;
+    private long nanos;
+    private Runnable duringWrite = () -> {};
 
     private void write(ByteBuffer bytes) throws IOException {
+        duringWrite.run();
         while (bytes.hasRemaining()) {
             if (room == 0) {
                 throw new IOException("No space left on device");
@@ -49,6 +55,24 @@ class AuditQueueTest {
         assertThat(disk.toString(UTF_8)).isEqualTo("one\ntwo\nthree\n");
         assertThat(TextForm.PROMETHEUS.write(metrics))
                 .contains("plinth_audit_failing 0", "plinth_audit_lost_lines_total 0");
+    }
+
+    @Test
+    void writeThatHangsCountsAsFailingUntilItEnds() {
+        List<String> pages = new ArrayList<>();
+        duringWrite =
+                () -> {
+                    pages.add(TextForm.PROMETHEUS.write(metrics));
+                    nanos += AuditQueue.HANG_NANOS + 1;
+                    pages.add(TextForm.PROMETHEUS.write(metrics));
+                };
+        queue.add(AuditQueue.MAIN, "one\n");
+
+        assertThat(queue.write()).isTrue();
+
+        assertThat(pages.getFirst()).contains("\nplinth_audit_failing 0");
+        assertThat(pages.getLast()).contains("\nplinth_audit_failing 1");
+        assertThat(TextForm.PROMETHEUS.write(metrics)).contains("\nplinth_audit_failing 0");
     }
 
     @Test

@@ -82,4 +82,10 @@ public interface MemberExtension {
      * @param isSignalled false if the member stops by itself
      */
     default void stopping(boolean isSignalled) throws InterruptedException {}
+
+    /**
+     * The process is about to halt after a failure, and closes no part. Any thread; it must not
+     * touch the store, and may wait only briefly.
+     */
+    default void halting() {}
 }

@@ -1,5 +1,6 @@
 package dev.plinth.server.boot.process;
 
+import dev.plinth.walio.io.BlockedOutput;
 import dev.plinth.walio.io.EndBySignal;
 
 /** The signals that end a member, with their names in etcd's log. */
@@ -9,6 +10,9 @@ enum EndSignal {
     TERM(15, "terminated"),
     /** No signal. The process ends with its own exit code. */
     NONE(0, "none");
+
+    /** Java's exit code after a signal, without the signal's number. */
+    private static final int SIGNALLED = 128;
 
     private final int number;
     private final String words;
@@ -38,11 +42,19 @@ enum EndSignal {
         return words;
     }
 
-    /** Makes the process end by this signal after all hooks have run. */
+    /**
+     * Makes the process end by this signal after all hooks have run, or now if its output is
+     * blocked.
+     */
     void endProcess() {
         if (this != NONE) {
             // If this fails, the process ends all the same, with Java's exit code.
             boolean _ = EndBySignal.atExit(number);
+            if (BlockedOutput.exists()) {
+                BlockedOutput.raise(number);
+                // No signal ends the first process of a container.
+                BlockedOutput.exit(SIGNALLED + number);
+            }
         }
     }
 }

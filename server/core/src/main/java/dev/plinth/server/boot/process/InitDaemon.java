@@ -39,6 +39,15 @@ public final class InitDaemon {
         }
     }
 
+    /** The same without waiting for the receiver, whose queue may be full. */
+    static void readyInBackground(String socket, SocketLoops sockets, Log log) {
+        if (socket.isEmpty()) {
+            ready(socket, sockets, log);
+        } else {
+            Thread.ofPlatform().daemon().name("notify").start(() -> ready(socket, sockets, log));
+        }
+    }
+
     private static void send(String socket, SocketLoops sockets) throws IOException {
         if (!sockets.isNative()) {
             throw new IOException("datagrams to " + socket + " need the epoll transport");

@@ -9,21 +9,24 @@ import dev.plinth.server.shared.observe.Log;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Controls how the process ends: by a signal, because the member stops by itself, or because a
  * failure makes it unsafe to continue.
  *
  * <p>After a signal, the JVM runs the shutdown hook registered here, and the process then ends by
- * that signal, like etcd. If an agent (one of the member's loops) fails, the process halts
- * immediately with code 1, because nothing more may be written.
+ * that signal, like etcd. If an agent (one of the member's loops) fails, the process halts with
+ * code 1 as soon as that is logged, because nothing more may be written.
  */
 public final class Lifecycle {
     private static final int FAILED = 1;
 
     private final Log log;
-    private final Runnable halt;
-    private final boolean ownsProcess;
+
+    /** Null to halt the process. */
+    private final @Nullable Runnable halt;
+
     private final Runnable beforeServing;
     private final Consumer<SocketLoops> onServing;
     private final CountDownLatch ended = new CountDownLatch(1);
@@ -31,9 +34,9 @@ public final class Lifecycle {
     private final CompletableFuture<Integer> stopped = new CompletableFuture<>();
 
     /** Does nothing if the process ends without a signal. */
-    private final Thread signalAtStart =
-            new Thread(() -> EndSignal.received().endProcess(), "signal at start");
+    private final Thread signalAtStart = new Thread(this::endAtStart, "signal at start");
 
+    private volatile Runnable beforeHalt = () -> {};
     private volatile int code;
     private volatile boolean isToStartAgain;
     private volatile boolean isForRepair;
@@ -47,10 +50,9 @@ public final class Lifecycle {
     public Lifecycle(Log log, String notifySocket, Runnable beforeServing) {
         this(
                 log,
-                () -> Runtime.getRuntime().halt(FAILED),
+                null,
                 beforeServing,
-                sockets -> InitDaemon.ready(notifySocket, sockets, log),
-                /* ownsProcess= */ true);
+                sockets -> InitDaemon.readyInBackground(notifySocket, sockets, log));
     }
 
     /**
@@ -58,16 +60,14 @@ public final class Lifecycle {
      * @param onServing runs when clients are served
      */
     public Lifecycle(Log log, Runnable halt, Consumer<SocketLoops> onServing) {
-        this(log, halt, () -> {}, onServing, /* ownsProcess= */ false);
+        this(log, halt, () -> {}, onServing);
     }
 
     private Lifecycle(
             Log log,
-            Runnable halt,
+            @Nullable Runnable halt,
             Runnable beforeServing,
-            Consumer<SocketLoops> onServing,
-            boolean ownsProcess) {
-        this.ownsProcess = ownsProcess;
+            Consumer<SocketLoops> onServing) {
         this.log = log;
         this.beforeServing = beforeServing;
         this.halt = halt;
@@ -76,7 +76,12 @@ public final class Lifecycle {
 
     /** Whether the member has the process to itself, and so may change the JVM's threads. */
     public boolean ownsProcess() {
-        return ownsProcess;
+        return halt == null;
+    }
+
+    /** Sets what a standalone server does last if an agent fails. It must not take long. */
+    public void beforeHalt(Runnable step) {
+        beforeHalt = step;
     }
 
     /** Completes when clients are served. Fails if that will never happen. */
@@ -111,6 +116,13 @@ public final class Lifecycle {
         Runtime.getRuntime().addShutdownHook(signalAtStart);
     }
 
+    private void endAtStart() {
+        EndSignal signal = EndSignal.received();
+        if (signal != EndSignal.NONE) {
+            ProcessEnd.bySignal(log, signal);
+        }
+    }
+
     /**
      * Waits until the member stops by itself, and returns the exit code. A signal ends the process
      * before that.
@@ -124,9 +136,9 @@ public final class Lifecycle {
                             parts.close();
                             if (ProcessHandle.current().pid() == 1) {
                                 // The kernel does not let a signal end this process.
-                                Runtime.getRuntime().halt(0);
+                                ProcessEnd.halt(log, 0, () -> {});
                             }
-                            signal.endProcess();
+                            ProcessEnd.bySignal(log, signal);
                         },
                         "signal");
         try {
@@ -206,7 +218,7 @@ public final class Lifecycle {
                     "this member has lost entries that it had acknowledged",
                     "remedy",
                     JoinedCluster.AFTER_LOSS);
-            halt.run();
+            stopNow();
             return;
         }
         log.error("agent failed", cause, "agent", agent);
@@ -216,7 +228,15 @@ public final class Lifecycle {
                 agent,
                 "error",
                 String.valueOf(cause.getMessage()));
-        halt.run();
+        stopNow();
+    }
+
+    private void stopNow() {
+        if (halt == null) {
+            ProcessEnd.halt(log, FAILED, beforeHalt);
+        } else {
+            halt.run();
+        }
     }
 
     /** Whether raft has failed because the leader counts on entries that this member lacks. */

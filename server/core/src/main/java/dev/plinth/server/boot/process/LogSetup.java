@@ -1,5 +1,7 @@
 package dev.plinth.server.boot.process;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.plinth.server.shared.config.LogRotation;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.observe.JournalStream;
@@ -11,12 +13,14 @@ import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.ThreadFactory;
 import org.jspecify.annotations.Nullable;
 
 /** Directs the process log to where the flags say. */
@@ -77,5 +81,15 @@ public final class LogSetup {
                                 : LogSink.Format.JSON,
                         List.copyOf(targets)));
         SinkLoggerFinder.adoptJavaUtilLogging(level == LogLevel.DEBUG);
+    }
+
+    /**
+     * From now on, no thread waits for the sink's present targets, nor for standard error, where
+     * Java and libraries print. See {@link ProcessEnd} for the last lines.
+     */
+    public static void writeInBackground(LogSink sink) {
+        ThreadFactory threads = Thread.ofPlatform().daemon().name("log-output").factory();
+        sink.writeInBackground(threads);
+        System.setErr(new PrintStream(sink.queued(LogSink.standardError(), threads), false, UTF_8));
     }
 }

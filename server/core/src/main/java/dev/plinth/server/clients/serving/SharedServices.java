@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 public final class SharedServices implements AutoCloseable {
     private final ServerConfig config;
     private final Log log;
+    private volatile LongSupplier droppedSpans = () -> 0;
     private @Nullable AutoCloseable tracing;
     private @Nullable Function<MethodDescriptor<?, ?>, Meter> spans;
     private @Nullable Site console;
@@ -37,6 +39,12 @@ public final class SharedServices implements AutoCloseable {
     /** For the member's own store, whose clients may also look into the process. */
     public StoreServices ofMember(StoreServices.Store store) throws StartException {
         ServiceContext context = store.context();
+        context.measurements()
+                .metrics()
+                .counter(
+                        "plinth_tracing_dropped_spans_total",
+                        "Spans that tracing has dropped, because the collector was slow or unreachable.",
+                        () -> droppedSpans.getAsLong());
         Site debug =
                 new DebugEndpoints(
                         context.state().member(),
@@ -88,7 +96,8 @@ public final class SharedServices implements AutoCloseable {
     private Function<MethodDescriptor<?, ?>, Meter> openTracing(TracingConfig settings, Clock clock)
             throws StartException {
         try {
-            Tracing opened = Tracing.open(settings, clock);
+            Tracing opened = Tracing.open(settings, clock, log);
+            droppedSpans = opened::droppedSpans;
             tracing = opened;
             log.info(
                     "distributed tracing enabled",

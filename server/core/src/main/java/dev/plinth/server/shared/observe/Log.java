@@ -160,6 +160,16 @@ public final class Log implements System.Logger {
         write(LogLevel.FATAL, message, fields(keysAndValues), null);
     }
 
+    /** Call this before the process ends: see {@link LogSink#drain}. */
+    public void drain() {
+        sink.drain();
+    }
+
+    /** How many lines of all loggers with this sink were dropped on the way to a target. */
+    public long droppedLines() {
+        return sink.droppedLines();
+    }
+
     @Override
     public String getName() {
         return name;

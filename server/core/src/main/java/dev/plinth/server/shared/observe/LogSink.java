@@ -15,6 +15,9 @@ import java.time.format.DateTimeFormatter;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -26,8 +29,8 @@ import org.jspecify.annotations.Nullable;
  *  "msg":"…","key":value,…,"stacktrace":"…"}
  * </pre>
  *
- * <p>The format is etcd's. Thread-safe. If writing to a target fails, the line is missing there,
- * because there is no place to report the failure.
+ * <p>The format is etcd's. Thread-safe. The thread that logs also writes, unless {@link
+ * #writeInBackground} was called. If writing to a target fails, the line is missing there.
  */
 public final class LogSink {
     private static final DateTimeFormatter TIME =
@@ -37,6 +40,11 @@ public final class LogSink {
     private static final Set<String> OWN_KEYS =
             Set.of("level", "ts", "logger", "caller", "msg", "stacktrace");
     private static final StackWalker WALKER = StackWalker.getInstance();
+
+    /** How long {@link #drain} waits for all lines, and then again for the last ones. */
+    private static final long DRAIN_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final int LAST_LINES_BYTES = 16 << 10;
 
     /** The format of lines. */
     public enum Format {
@@ -61,6 +69,8 @@ public final class LogSink {
     private final ZoneId zone;
     private final ReentrantLock lock = new ReentrantLock();
     private final LineSampler sampler = new LineSampler();
+    private final List<LogQueue> queues = new CopyOnWriteArrayList<>();
+    private final Counter dropped = new Counter();
     private volatile Settings settings;
 
     /**
@@ -92,6 +102,73 @@ public final class LogSink {
         }
     }
 
+    /** Changes only the lowest severity to log. */
+    public void setLevel(LogLevel level) {
+        configure(new Settings(level, settings.format(), settings.targets()));
+    }
+
+    /**
+     * Gives each of the present targets a queue and a thread, so that nobody who logs waits for it.
+     * The process must call {@link #drain} before it ends.
+     *
+     * @param threads must make daemon threads
+     */
+    public void writeInBackground(ThreadFactory threads) {
+        List<OutputStream> queued =
+                settings.targets().stream().map(target -> queued(target, threads)).toList();
+        configure(new Settings(settings.level(), settings.format(), queued));
+    }
+
+    /** The same for a stream that gets other text than the log's lines. */
+    public OutputStream queued(OutputStream target, ThreadFactory threads) {
+        LogQueue queue = new LogQueue(target, this::notice, dropped, threads);
+        queues.add(queue);
+        return queue;
+    }
+
+    /**
+     * Waits until the queued lines are written, but for at most two seconds. A target that is too
+     * slow for that gets only the last lines.
+     */
+    public void drain() {
+        boolean isInterrupted = Thread.interrupted();
+        try {
+            if (!awaitWritten()) {
+                queues.forEach(queue -> queue.keepNewest(LAST_LINES_BYTES));
+                boolean _ = awaitWritten();
+            }
+        } catch (InterruptedException _) {
+            isInterrupted = true;
+        }
+        if (isInterrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private boolean awaitWritten() throws InterruptedException {
+        long left = DRAIN_NANOS;
+        for (LogQueue queue : queues) {
+            left = queue.awaitWritten(left);
+        }
+        return left > 0;
+    }
+
+    /** The lines that the queues have dropped, counted once for each target. */
+    long droppedLines() {
+        return dropped.value();
+    }
+
+    private byte[] notice(long lines) {
+        return format(
+                isEnabled(LogLevel.WARN) ? LogLevel.WARN : LogLevel.ERROR,
+                clock.instant(),
+                null,
+                caller(),
+                "the log has dropped lines, because its output was blocked, slow or full",
+                new Object[] {"lines", lines},
+                null);
+    }
+
     boolean isEnabled(LogLevel level) {
         return level.compareTo(settings.level()) >= 0;
     }
@@ -112,23 +189,32 @@ public final class LogSink {
             if (!sampler.admits(level, message, now.getEpochSecond())) {
                 return;
             }
-            Settings current = settings;
-            String time =
-                    (current.format() == Format.TOOL ? TIME_OF_TOOLS : TIME)
-                            .format(now.atZone(zone));
-            StringBuilder line = new StringBuilder(256);
-            if (current.format() == Format.JSON) {
-                appendJson(line, level, time, logger, caller, message, keysAndValues, thrown);
-            } else {
-                appendConsole(line, level, time, logger, caller, message, keysAndValues, thrown);
-            }
-            byte[] bytes = line.append('\n').toString().getBytes(StandardCharsets.UTF_8);
-            for (OutputStream target : current.targets()) {
+            byte[] bytes = format(level, now, logger, caller, message, keysAndValues, thrown);
+            for (OutputStream target : settings.targets()) {
                 writeTo(target, bytes);
             }
         } finally {
             lock.unlock();
         }
+    }
+
+    private byte[] format(
+            LogLevel level,
+            Instant now,
+            @Nullable String logger,
+            String caller,
+            String message,
+            @Nullable Object[] keysAndValues,
+            @Nullable Throwable thrown) {
+        Format format = settings.format();
+        String time = (format == Format.TOOL ? TIME_OF_TOOLS : TIME).format(now.atZone(zone));
+        StringBuilder line = new StringBuilder(256);
+        if (format == Format.JSON) {
+            appendJson(line, level, time, logger, caller, message, keysAndValues, thrown);
+        } else {
+            appendConsole(line, level, time, logger, caller, message, keysAndValues, thrown);
+        }
+        return line.append('\n').toString().getBytes(StandardCharsets.UTF_8);
     }
 
     private static void writeTo(OutputStream target, byte[] bytes) {

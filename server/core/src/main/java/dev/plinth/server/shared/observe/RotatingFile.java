@@ -33,9 +33,9 @@ import java.util.zip.GZIPOutputStream;
  *  etcd.log    etcd-2026-01-02T15-04-05.000.log    etcd-2026-01-02T15-04-05.000.log.gz
  * </pre>
  *
- * <p>Only the log sink writes to it, with its lock held. The executor compresses and deletes old
- * files. The sink writes each line with a single call, whose bytes all go to the same file. So a
- * single long line may exceed the size limit.
+ * <p>One thread at a time writes to it. The executor compresses and deletes old files. The sink
+ * writes each line with a single call, whose bytes all go to the same file. So a single long line
+ * may exceed the size limit.
  */
 public final class RotatingFile extends OutputStream {
     private static final DateTimeFormatter STAMP =

@@ -10,22 +10,22 @@ import io.opentelemetry.api.common.AttributesBuilder;
 import io.opentelemetry.exporter.otlp.trace.OtlpGrpcSpanExporter;
 import io.opentelemetry.sdk.resources.Resource;
 import io.opentelemetry.sdk.trace.SdkTracerProvider;
-import io.opentelemetry.sdk.trace.export.BatchSpanProcessor;
 import io.opentelemetry.sdk.trace.samplers.Sampler;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Exports spans with the default limits of OpenTelemetry's {@link BatchSpanProcessor}: it sends a
- * batch every five seconds, or earlier if it has 512 spans. At most 2,048 spans wait; further ones
- * are dropped. An unreachable collector has no other effect.
+ * Exports spans in batches: every five seconds, or earlier if 512 wait. A collector that is slow or
+ * unreachable only costs spans, see {@link SpanQueue}.
  */
 public final class Tracing implements AutoCloseable {
     private static final double MILLION = 1e6;
     private static final long LAST_EXPORT_MILLIS = 2000;
 
     private final SdkTracerProvider provider;
+    private final SpanQueue queue;
 
-    private Tracing(SdkTracerProvider provider) {
+    private Tracing(SdkTracerProvider provider, SpanQueue queue) {
+        this.queue = queue;
         this.provider = provider;
     }
 
@@ -34,7 +34,7 @@ public final class Tracing implements AutoCloseable {
      *
      * @throws IllegalArgumentException if the address is invalid
      */
-    public static Tracing open(TracingConfig settings, Clock clock) {
+    public static Tracing open(TracingConfig settings, Clock clock, Log log) {
         AttributesBuilder resource =
                 Attributes.builder()
                         .put(AttributeKey.stringKey("service.name"), settings.serviceName());
@@ -43,6 +43,7 @@ public final class Tracing implements AutoCloseable {
         }
         OtlpGrpcSpanExporter exporter =
                 OtlpGrpcSpanExporter.builder().setEndpoint("http://" + settings.address()).build();
+        SpanQueue queue = new SpanQueue(exporter, log);
         return new Tracing(
                 SdkTracerProvider.builder()
                         .setClock(new MemberClock(clock))
@@ -51,8 +52,14 @@ public final class Tracing implements AutoCloseable {
                                 Sampler.parentBased(
                                         Sampler.traceIdRatioBased(
                                                 settings.sampledOfAMillion() / MILLION)))
-                        .addSpanProcessor(BatchSpanProcessor.builder(exporter).build())
-                        .build());
+                        .addSpanProcessor(queue)
+                        .build(),
+                queue);
+    }
+
+    /** The sampled spans that have not reached the collector, and never will. */
+    public long droppedSpans() {
+        return queue.dropped();
     }
 
     /** Creates a span for each call of a method. */

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.shared.config.TracingConfig;
+import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.Status;
 import java.util.List;
@@ -22,7 +23,8 @@ class CallSpansTest {
     private static Tracing tracing(String address, long rate, String instance) {
         return Tracing.open(
                 new TracingConfig(address, "etcd", instance, rate),
-                new TestClock(System::nanoTime, () -> 1_700_000_000_000L));
+                new TestClock(System::nanoTime, () -> 1_700_000_000_000L),
+                QuietLog.create());
     }
 
     private static void call(Tracing calls, String method, String parent, Status end) {
@@ -95,13 +97,17 @@ class CallSpansTest {
             for (int i = 0; i < 10_000; i++) {
                 call(tracing, "etcdserverpb.KV/Put", "", Status.OK);
             }
+            assertThat(tracing.droppedSpans()).isPositive();
         }
     }
 
     @Test
     void invalidAddressIsRefused() {
         assertThatThrownBy(() ->
-                        Tracing.open(new TracingConfig("a b", "etcd", "", ALL), TestClock.STOPPED))
+                        Tracing.open(
+                                new TracingConfig("a b", "etcd", "", ALL),
+                                TestClock.STOPPED,
+                                QuietLog.create()))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 }

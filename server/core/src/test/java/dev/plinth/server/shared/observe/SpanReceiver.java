@@ -20,6 +20,7 @@ import java.util.HexFormat;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
@@ -29,6 +30,7 @@ final class SpanReceiver implements AutoCloseable {
 
     private final BlockingQueue<Received> received = new LinkedBlockingQueue<>();
     private final Server server;
+    private volatile CompletableFuture<?> released = CompletableFuture.completedFuture(null);
 
     /** A received span. IDs are hexadecimal, or empty if there is none. */
     record Received(
@@ -58,6 +60,7 @@ final class SpanReceiver implements AutoCloseable {
                                                 export,
                                                 ServerCalls.asyncUnaryCall((request, response) -> {
                                                     try {
+                                                        released.join();
                                                         receive(request);
                                                         response.onNext(new byte[0]);
                                                         response.onCompleted();
@@ -71,6 +74,11 @@ final class SpanReceiver implements AutoCloseable {
                                         .build())
                         .build()
                         .start();
+    }
+
+    /** Leaves all batches unanswered until the future completes. */
+    void holdUntil(CompletableFuture<?> release) {
+        released = release;
     }
 
     String address() {

@@ -1,0 +1,50 @@
+package dev.plinth.walio.io;
+
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_SHORT;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+
+/**
+ * Ends a process whose standard output or error is no longer read. The JVM cannot do that: even
+ * {@link Runtime#halt} first waits until the JVM's own log is written. Any thread.
+ */
+public final class BlockedOutput {
+    private static final int STANDARD_OUTPUT = 1;
+    private static final int STANDARD_ERROR = 2;
+    private static final short POLLOUT = 4;
+
+    /** A reader that is only slow makes room within this time. */
+    private static final int PATIENCE_MILLIS = 500;
+
+    private BlockedOutput() {}
+
+    /** Whether a write to standard output or error would block. This waits for up to a second. */
+    public static boolean exists() {
+        return isBlocked(STANDARD_OUTPUT) || isBlocked(STANDARD_ERROR);
+    }
+
+    private static boolean isBlocked(int descriptor) {
+        try (Arena arena = Arena.ofConfined()) {
+            // A struct pollfd.
+            MemorySegment wanted = arena.allocate(JAVA_INT, 2);
+            wanted.set(JAVA_INT, 0, descriptor);
+            wanted.set(JAVA_SHORT, Integer.BYTES, POLLOUT);
+            return (int)
+                            CFunction.named("poll")
+                                    .callWith(wanted, wanted.address(), 1, PATIENCE_MILLIS, 0)
+                    == 0;
+        }
+    }
+
+    /** Ends the process now, without shutdown hooks and without the JVM's last steps. */
+    public static void exit(int code) {
+        long _ = CFunction.named("_exit").call(code, 0, 0, 0);
+    }
+
+    /** The same by a signal, after {@link EndBySignal#atExit} has restored its default action. */
+    public static void raise(int signal) {
+        long _ = CFunction.named("raise").call(signal, 0, 0, 0);
+    }
+}
