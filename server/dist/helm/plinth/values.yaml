@@ -175,6 +175,7 @@ containerSecurityContext:
     drop: [ALL]
 
 service:
+  # NodePort and LoadBalancer need networkPolicy.clientsFrom, with an ipBlock for their clients.
   type: ClusterIP
   annotations: {}
 

@@ -1,4 +1,11 @@
 {{- if .Values.networkPolicy.enabled }}
+{{- /* Only the user knows who should reach the store. A release that already has such a Service may have further policies. */}}
+{{- if and (ne .Values.service.type "ClusterIP") (not .Values.networkPolicy.clientsFrom) }}
+{{- $installed := lookup "v1" "Service" .Release.Namespace (include "plinth.name" .) | dig "spec" "type" "ClusterIP" }}
+{{- if eq $installed "ClusterIP" }}
+{{- fail (printf "service.type %s needs networkPolicy.clientsFrom, or the network policy shuts out its clients; for example [{podSelector: {}}, {ipBlock: {cidr: 0.0.0.0/0}}] admits this namespace and every outside address" .Values.service.type) }}
+{{- end }}
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -63,6 +63,18 @@ class ChartValuesIT {
     }
 
     @Test
+    void serviceForOutsideClientsNeedsAPolicyThatAdmitsThem() {
+        for (String type : List.of("service.type=LoadBalancer", "service.type=NodePort")) {
+            assertThat(helm("template", type).stderr()).contains("needs networkPolicy.clientsFrom");
+            assertThat(sources(type + ",networkPolicy.clientsFrom[0].ipBlock.cidr=0.0.0.0/0"))
+                    .hasEntrySatisfying("2379", from -> assertThat(from).contains("0.0.0.0/0"))
+                    .hasEntrySatisfying(
+                            "2380", from -> assertThat(from).doesNotContain("0.0.0.0/0"));
+            var _ = helm("template", type + ",networkPolicy.enabled=false").succeeded();
+        }
+    }
+
+    @Test
     void openShiftChoosesTheUser() {
         String[] openShift = {"--api-versions", "security.openshift.io/v1"};
         assertThat(helm("template", "replicaCount=3", openShift).succeeded().stdout())
