@@ -33,6 +33,7 @@ import dev.plinth.server.replication.reconfiguration.LeadershipOnStop;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.OwnThreads;
 import dev.plinth.server.shared.agent.Timers;
+import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ServerConfig;
@@ -177,6 +178,8 @@ final class Assembly {
                         lifecycle,
                         extensions);
         extensions.attach(running, clients);
+        peerPort.serveClientsWith(
+                () -> consensus.member().runsAs(CompatVersion.V3_5) ? clients.forPeerPort() : null);
         AuthStore auth = core.auth();
         peerPort.serve(
                 parts,

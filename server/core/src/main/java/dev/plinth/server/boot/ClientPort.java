@@ -40,6 +40,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
@@ -52,7 +53,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClientPort implements ClientPorts, AutoCloseable {
 
-    /** How long calls may continue after the shutdown has begun. */
+    /** How often a stop looks whether the calls that it waits for have ended. */
+    private static final long LOOK_MILLIS = 10;
+
+    /** How long watches, and responses on their way, may continue after that. */
     private static final long GRACE_NANOS = 500_000_000L;
 
     /** File descriptors that clients leave to the rest of the member, as in etcd. */
@@ -72,6 +76,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private final SharedServices shared;
 
     private final CompletableFuture<StoreServices> main = new CompletableFuture<>();
+    private volatile @Nullable ClientListener ownListener;
+    private final AtomicBoolean hasWarnedOfPeerPort = new AtomicBoolean();
     private volatile MetricsHttp.Screen screen = MetricsHttp.Screen.NONE;
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
             insightCalls = new LinkedHashMap<>();
@@ -228,13 +234,15 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         boolean servesHttp = ports.clientHttp().isEmpty();
         for (; ownListeners < ports.client().size(); ownListeners++) {
             BoundPorts.Port port = ports.client().get(ownListeners);
-            listeners.add(
+            ClientListener listener =
                     ClientListener.start(
                             port.socket(),
                             options(memory),
                             router,
                             security.of(port.url()),
-                            servesHttp));
+                            servesHttp);
+            listeners.add(listener);
+            ownListener = listener;
         }
         for (; ownHttpListeners < ports.clientHttp().size(); ownHttpListeners++) {
             BoundPorts.Port port = ports.clientHttp().get(ownHttpListeners);
@@ -242,6 +250,23 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                     HttpListener.routed(
                             port.socket(), security.of(port.url()), router, connections));
         }
+    }
+
+    /**
+     * Serves a gRPC client that has connected to the peer port without TLS, as etcd 3.5 does. Null
+     * before clients are served, and if a client port has TLS, which this would get around. This
+     * does not block.
+     */
+    ListeningSocket.@Nullable Setup forPeerPort() {
+        ClientListener listener = ownListener;
+        if (listener == null || hasTls()) {
+            return null;
+        }
+        if (!hasWarnedOfPeerPort.getAndSet(true)) {
+            log.warn(
+                    "a client has connected to the peer port, which serves clients only until the cluster's version is raised to 3.6");
+        }
+        return listener.setup();
     }
 
     @Override
@@ -400,6 +425,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         // A member that was never ready has clients that still wait.
         ports.client().forEach(BoundPorts.Port::close);
         ports.clientHttp().forEach(BoundPorts.Port::close);
+        awaitCalls();
         long end = System.nanoTime() + GRACE_NANOS;
         for (ClientListener listener : open) {
             try {
@@ -412,5 +438,18 @@ final class ClientPort implements ClientPorts, AutoCloseable {
 
         shared.close();
         lookups.shutdownNow();
+    }
+
+    /** Like etcd, gives a snapshot or a long list as long as a request may take. */
+    private void awaitCalls() {
+        StoreServices store = main();
+        long end = System.nanoTime() + config.raft().requestTimeoutNanos();
+        try {
+            while (store != null && store.isFinishingCalls() && end - System.nanoTime() > 0) {
+                Thread.sleep(LOOK_MILLIS);
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
     }
 }

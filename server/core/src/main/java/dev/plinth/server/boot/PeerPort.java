@@ -56,6 +56,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -78,6 +79,8 @@ final class PeerPort {
 
     /** All dialers share it, so that each knows the ways that the others have found. */
     private final Connector connector;
+
+    private volatile Supplier<ListeningSocket.@Nullable Setup> clients = () -> null;
 
     private final Map<PeerRoute, PeerRouter.Endpoint> added = new EnumMap<>(PeerRoute.class);
 
@@ -210,6 +213,11 @@ final class PeerPort {
         return self == null ? ListenUrl.texts(config.cluster().advertisePeer()) : self.peerUrls();
     }
 
+    /** Sets who decides on each gRPC client that connects without TLS; null refuses it. */
+    void serveClientsWith(Supplier<ListeningSocket.@Nullable Setup> decision) {
+        clients = decision;
+    }
+
     /** Adds the endpoint of a part that a flag turns on. Call this before {@link #serve}. */
     void add(PeerRoute route, PeerRouter.Endpoint endpoint) {
         added.put(route, endpoint);
@@ -265,7 +273,8 @@ final class PeerPort {
                 socket,
                 timeouts.readNanos(),
                 url.isSecure() ? security.listening() : null,
-                requests);
+                requests,
+                () -> clients.get());
     }
 
     private ListeningSocket bind(ListenUrl url) throws StartException {

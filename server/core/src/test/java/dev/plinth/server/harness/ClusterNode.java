@@ -10,6 +10,7 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.server.error.EtcdError;
 import io.grpc.Channel;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
@@ -205,7 +206,7 @@ public final class ClusterNode implements AutoCloseable {
                 if (attempt == PUTS_MAX) {
                     throw e;
                 }
-                if (code == Status.Code.FAILED_PRECONDITION) {
+                if (EtcdError.of(e.getStatus().getDescription()) == EtcdError.NOT_CAPABLE) {
                     process().awaitLine("enabled capabilities for version");
                 } else if (code != Status.Code.UNAVAILABLE) {
                     throw e;

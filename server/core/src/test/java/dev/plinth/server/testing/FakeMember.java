@@ -21,6 +21,7 @@ public final class FakeMember implements LocalMember {
     public volatile long leader = 1;
     public volatile boolean isElecting;
     public volatile boolean learner;
+    public volatile String serverVersion = "3.7.1";
 
     /** Whether entries are still to be applied. Those who wait for them are in {@link #late}. */
     public volatile boolean isBehind;
@@ -103,7 +104,7 @@ public final class FakeMember implements LocalMember {
 
     @Override
     public String serverVersion() {
-        return "3.7.1";
+        return serverVersion;
     }
 
     @Override

@@ -190,6 +190,13 @@ public record MemberCore(
                         new SpaceCheck(quota, engine.alarms(), consensus.member(), log)::raiseAlarm,
                         clock,
                         recorder);
+        applier.showLeasesIf(consensus.member()::showsLeasesOfKeys);
+        around.metrics()
+                .formerCounter(
+                        "etcd_debugging_mvcc_range_total",
+                        "Total number of ranges seen by this member.",
+                        () -> version.current() == CompatVersion.V3_5,
+                        recorder.operations()::ranges);
         consensus.applyWith(applier::apply);
         SuspectSnapshots guard =
                 new SuspectSnapshots(consensus.member(), engine.alarms(), config, clock, log);

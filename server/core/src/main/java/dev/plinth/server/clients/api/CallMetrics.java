@@ -14,9 +14,11 @@ import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.walio.io.Clock;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -43,7 +45,12 @@ public final class CallMetrics {
     private static final List<String> GO_NAMES =
             Stream.of(Status.Code.values()).map(CallMetrics::goName).toList();
 
+    /** These last until the client or another one does something. */
+    private static final Set<String> OPEN_ENDED =
+            Set.of("Watch", "LeaseKeepAlive", "Lock", "Campaign", "Observe");
+
     private final Clock clock;
+    private final List<Method> finite = new ArrayList<>();
 
     private final Map<String, Counter> unaryClients = new ConcurrentHashMap<>();
     private final Map<String, Counter> streamClients = new ConcurrentHashMap<>();
@@ -123,7 +130,26 @@ public final class CallMetrics {
     public Meter of(MethodDescriptor<?, ?> method) {
         String service = String.valueOf(method.getServiceName());
         boolean isRare = service.startsWith("plinth.") && !service.equals(InsightCalls.SERVICE);
-        return isRare ? new RareMethod(method) : new Method(method);
+        if (isRare) {
+            return new RareMethod(method);
+        }
+        Method counted = new Method(method);
+        if (!OPEN_ENDED.contains(String.valueOf(method.getBareMethodName()))) {
+            synchronized (finite) {
+                finite.add(counted);
+            }
+        }
+        return counted;
+    }
+
+    /** Whether a call is running that will end by itself, unlike a watch or the wait for a lock. */
+    public boolean hasFiniteCalls() {
+        synchronized (finite) {
+            return finite.stream()
+                    .anyMatch(method ->
+                            Stream.of(method.outcomes).mapToLong(Counter::value).sum()
+                                    < method.startedCalls.value());
+        }
     }
 
     private Counter client(Method method, @Nullable String version) {

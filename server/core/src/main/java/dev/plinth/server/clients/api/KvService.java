@@ -73,6 +73,7 @@ final class KvService {
                         context.state().lessor(),
                         new NamespaceCheck(store.quotas()),
                         recorder.operations());
+        executor.showLeasesIf(context.state().member()::showsLeasesOfKeys);
 
         this.memory = context.memory();
 

@@ -198,7 +198,10 @@ public final class PacedRange implements Pace.Body {
                 if (!found.keys().isEmpty()) {
                     key = UnsafeByteOperations.unsafeWrap(found.keys().get(pairs - left));
                 }
-                RangeQuery next = RangeQueries.of(request, key, Math.min(left, keys), revision);
+                RangeQuery next =
+                        RangeQueries.with(
+                                found.size().keys(),
+                                RangeQueries.of(request, key, Math.min(left, keys), revision));
                 RangeResult piece = view.pieceWithin(next, bytesMax);
                 if (piece.size() == 0) {
                     throw new IOException("a range has changed at revision " + revision);

@@ -105,7 +105,9 @@ final class PacedTxn implements Pace.Body {
             RangeResponse counted,
             ReadView view,
             KvCall call) {
-        RangeQuery query = RangeQueries.of(range);
+        RangeQuery query =
+                RangeQueries.withLeasesIf(
+                        context.state().member()::showsLeasesOfKeys, RangeQueries.of(range));
         RangeSize size = new RangeSize(query);
         do {
             call.pass();

@@ -48,7 +48,12 @@ final class RangeRead {
         this.context = context;
         this.store = context.state().store();
         this.request = request;
-        this.query = RangeQueries.of(request);
+        RangeQuery asked = RangeQueries.of(request);
+        this.query =
+                request.getKeysOnly()
+                        ? RangeQueries.withLeasesIf(
+                                context.state().member()::showsLeasesOfKeys, asked)
+                        : asked;
         this.caller = caller;
         this.call = call;
         this.retry = retry;
@@ -108,7 +113,10 @@ final class RangeRead {
     /** Writes that go on meanwhile can reuse the index's memory, since no view is open for long. */
     private boolean readInPieces(HeldRevision held, long current) throws RefusedException {
         RangeQuery fixed =
-                RangeQueries.of(request, request.getKey(), request.getLimit(), held.revision());
+                RangeQueries.with(
+                        query.keys(),
+                        RangeQueries.of(
+                                request, request.getKey(), request.getLimit(), held.revision()));
         RangeSize size = new RangeSize(fixed);
         boolean isSending = false;
         try {

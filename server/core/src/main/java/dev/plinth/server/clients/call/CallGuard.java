@@ -10,6 +10,7 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.apply.MvccRefusals;
 import dev.plinth.server.state.result.RefusedException;
@@ -53,10 +54,10 @@ public final class CallGuard {
 
     public void check(boolean allowedOnLearner, Headers headers) throws RefusedException {
         if (member.clusterVersion() == null) {
-            throw RefusedException.of(EtcdError.NOT_CAPABLE);
+            throw notHere(EtcdError.NOT_CAPABLE);
         }
         if (!allowedOnLearner && refusesAsLearner(member, servesAsLearner)) {
-            throw RefusedException.of(EtcdError.NOT_SUPPORTED_FOR_LEARNER);
+            throw notHere(EtcdError.NOT_SUPPORTED_FOR_LEARNER);
         }
         String version = headers.get("client-api-version");
         if (version != null && !isUtf8(version)) {
@@ -69,6 +70,13 @@ public final class CallGuard {
 
     static boolean refusesAsLearner(LocalMember member, boolean servesAsLearner) {
         return !servesAsLearner && member.isLearner();
+    }
+
+    /** etcd 3.5 says Unavailable, and its clients try again or elsewhere only after that code. */
+    private RefusedException notHere(EtcdError error) {
+        return member.runsAs(CompatVersion.V3_5)
+                ? RefusedException.unavailable(error)
+                : RefusedException.of(error);
     }
 
     public static boolean wantsLeader(Headers headers) {

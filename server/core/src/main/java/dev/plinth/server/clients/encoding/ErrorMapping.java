@@ -11,6 +11,9 @@ public final class ErrorMapping {
 
     /** The status for a rejected request, with the exception's text where that varies. */
     public static Status status(RefusedException refused) {
+        if (refused.isUnavailable()) {
+            return Status.UNAVAILABLE.withDescription(refused.error().text());
+        }
         return switch (refused.error()) {
             case UNMAPPED -> Status.UNKNOWN.withDescription(refused.getMessage());
             // etcd does not have these errors.

@@ -51,6 +51,7 @@ final class GatewayCall implements Exchange {
 
     private final Function<LocalCall.Caller, LocalCall> starter;
     private final JsonResponses json;
+    private final Dialect dialect;
     private final HttpResponder responder;
     private final Executor loop;
     private final Executor background;
@@ -96,6 +97,7 @@ final class GatewayCall implements Exchange {
             Function<LocalCall.Caller, LocalCall> starter,
             MethodDescriptor<Message, Message> method,
             JsonResponses json,
+            Dialect dialect,
             HttpResponder responder,
             Executor loop,
             Executor background,
@@ -108,6 +110,7 @@ final class GatewayCall implements Exchange {
         this.isKeyspace = isKeyspace;
         this.starter = starter;
         this.json = json;
+        this.dialect = dialect;
         this.background = background;
         this.parsers = parsers;
         this.room = new ConnectionRoom(responder, loop);
@@ -262,7 +265,7 @@ final class GatewayCall implements Exchange {
             document = EMPTY_REQUEST;
             if (text.length > JsonSplitter.SMALL_BYTES) {
                 longDocument = new LongDocument(text, loop, this::sendOnly, this::fail);
-                longDocument.parseOn(parsers, requestPrototype);
+                longDocument.parseOn(parsers, dialect, requestPrototype);
                 return;
             }
             send(text);
@@ -283,7 +286,7 @@ final class GatewayCall implements Exchange {
 
     private void send(byte[] text) {
         try {
-            send(JsonMapping.parse(text, requestPrototype));
+            send(dialect.parse(text, requestPrototype));
         } catch (JsonSyntaxException e) {
             malformed(e);
         }
@@ -466,7 +469,7 @@ final class GatewayCall implements Exchange {
                 responder.keepQueueShort();
             }
             responder.header("Grpc-Metadata-Content-Type", "application/grpc");
-            responder.begin(HttpStatus.of(status.getCode()), JSON);
+            responder.begin(dialect.httpStatus(status), JSON);
         }
     }
 
@@ -512,18 +515,14 @@ final class GatewayCall implements Exchange {
             responder.cutOff();
         } else if (manyResponses && call != null) {
             begin(status);
-            responder.chunk(
-                    JsonMapping.utf8("{\"error\":" + JsonMapping.error(status) + "}\n"), true);
+            responder.chunk(dialect.streamError(status), true);
             responder.finish();
         } else {
             if (status.getCode() == Status.Code.UNAUTHENTICATED) {
                 // Some HTTP clients reject such a response without this header.
                 responder.header("Www-Authenticate", String.valueOf(status.getDescription()));
             }
-            responder.respond(
-                    HttpStatus.of(status.getCode()),
-                    JSON,
-                    JsonMapping.utf8(JsonMapping.error(status)));
+            responder.respond(dialect.httpStatus(status), JSON, dialect.error(status));
         }
         cancel();
     }

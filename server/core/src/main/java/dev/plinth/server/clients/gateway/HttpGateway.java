@@ -22,6 +22,7 @@ import dev.plinth.server.clients.status.Site;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.json.JsonStrings;
 import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.threads.LoopTurns;
 import dev.plinth.server.shared.tls.RemoteIdentity;
 import dev.plinth.walio.io.SystemClock;
@@ -67,6 +68,7 @@ public final class HttpGateway implements DispatchedHttp {
     private final StatusEndpoints endpoints;
     private final HttpOptions options;
     private final BooleanSupplier isAuthEnabled;
+    private final Dialect dialect;
     private final List<Site> sites;
     private final JsonShape.Shapes shapes = new JsonShape.Shapes();
     private final LoopTurns turns = newTurns();
@@ -93,6 +95,7 @@ public final class HttpGateway implements DispatchedHttp {
         this.sites = List.copyOf(sites);
         this.services = services;
         this.endpoints = endpoints;
+        this.dialect = new Dialect(() -> endpoints.runsAs(CompatVersion.V3_5));
         this.options = options;
         this.isAuthEnabled = isAuthEnabled;
     }
@@ -221,7 +224,7 @@ public final class HttpGateway implements DispatchedHttp {
         if (!request.method().equals(HttpMethod.POST)) {
             refuse(
                     response,
-                    HttpResponseStatus.NOT_IMPLEMENTED,
+                    dialect.wrongMethod(),
                     Status.UNIMPLEMENTED.withDescription("Method Not Allowed"));
             return HttpConnection.IgnoredBody.INSTANCE;
         }
@@ -243,6 +246,7 @@ public final class HttpGateway implements DispatchedHttp {
                 ofMessages(method),
                 new JsonResponses(
                         responseOf(method), !method.getType().serverSendsOneMessage(), shapes),
+                dialect,
                 response,
                 loop,
                 background,
@@ -269,9 +273,8 @@ public final class HttpGateway implements DispatchedHttp {
         return (MethodDescriptor<Message, Message>) method;
     }
 
-    private static void refuse(
-            HttpResponder response, HttpResponseStatus httpStatus, Status status) {
-        response.respond(httpStatus, JSON, JsonMapping.utf8(JsonMapping.error(status)));
+    private void refuse(HttpResponder response, HttpResponseStatus httpStatus, Status status) {
+        response.respond(httpStatus, JSON, dialect.error(status));
     }
 
     private void allowOrigin(HttpRequest request, HttpResponder response) {

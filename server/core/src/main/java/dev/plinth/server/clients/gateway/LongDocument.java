@@ -1,7 +1,6 @@
 package dev.plinth.server.clients.gateway;
 
 import com.google.protobuf.Message;
-import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.clients.json.JsonSyntaxException;
 import dev.plinth.server.error.EtcdError;
 import io.grpc.Status;
@@ -32,9 +31,9 @@ final class LongDocument {
     }
 
     /** Call this on the loop. */
-    void parseOn(Executor pool, Message prototype) {
+    void parseOn(Executor pool, Dialect dialect, Message prototype) {
         try {
-            pool.execute(() -> parse(prototype));
+            pool.execute(() -> parse(dialect, prototype));
         } catch (RejectedExecutionException _) {
             onFailed.accept(EtcdError.STOPPED.status());
         }
@@ -45,14 +44,14 @@ final class LongDocument {
         text = null;
     }
 
-    private void parse(Message prototype) {
+    private void parse(Dialect dialect, Message prototype) {
         byte[] present = text;
         if (present == null) {
             return;
         }
         Runnable next = () -> onFailed.accept(FAULT);
         try {
-            Message request = JsonMapping.parse(present, prototype);
+            Message request = dialect.parse(present, prototype);
             next = () -> deliver(request);
         } catch (JsonSyntaxException e) {
             next = () -> onFailed.accept(Status.INVALID_ARGUMENT.withDescription(e.getMessage()));

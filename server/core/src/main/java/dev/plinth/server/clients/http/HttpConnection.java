@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.json.JsonMapping;
+import dev.plinth.server.clients.listener.PlainHttp;
 import dev.plinth.server.shared.threads.LoopTurns;
 import dev.plinth.server.shared.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
@@ -23,6 +24,7 @@ import io.netty.util.ReferenceCountUtil;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -40,7 +42,8 @@ import org.jspecify.annotations.Nullable;
  * one pending read, to notice when the client disconnects during a streaming response. All state
  * belongs to the event loop.
  */
-public final class HttpConnection extends ChannelInboundHandlerAdapter {
+public final class HttpConnection extends ChannelInboundHandlerAdapter
+        implements PlainHttp.Connection {
     /** Decides how to handle a request. */
     interface Dispatcher {
         /**
@@ -100,6 +103,11 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
     /** True after the last response. We ignore any further requests. */
     private boolean isClosing;
 
+    /** True once the member stops. */
+    private boolean isLastRequest;
+
+    private @Nullable ChannelHandlerContext context;
+
     /** True after the client has closed its half of the connection. */
     private boolean hasInputEnded;
 
@@ -124,7 +132,20 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
+        context = ctx;
         ctx.read();
+    }
+
+    @Override
+    public void closeAfterResponse() {
+        isLastRequest = true;
+        if (openResponse == null && !isClosing) {
+            isClosing = true;
+            releaseAhead();
+            Objects.requireNonNull(context)
+                    .writeAndFlush(Unpooled.EMPTY_BUFFER)
+                    .addListener(ChannelFutureListener.CLOSE);
+        }
     }
 
     @Override
@@ -407,7 +428,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter {
         }
         exchange = null;
         openResponse = null;
-        if (!current.keepsAlive()) {
+        if (!current.keepsAlive() || isLastRequest) {
 
             isClosing = true;
             releaseAhead();

@@ -7,6 +7,7 @@ import com.google.protobuf.util.JsonFormat;
 import dev.plinth.server.json.JsonStrings;
 import io.grpc.Status;
 import java.nio.charset.StandardCharsets;
+import java.util.function.BooleanSupplier;
 
 /**
  * Parses the gateway's JSON requests. Names may be as in the schema or in lowerCamelCase, 64-bit
@@ -20,13 +21,31 @@ public final class JsonMapping {
 
     /** Parses a document that a {@link JsonSplitter} has passed on. */
     public static Message parse(byte[] document, Message prototype) throws JsonSyntaxException {
-        Message usual =
-                prototype instanceof StringValue
-                        ? null
-                        : UsualRequestReader.read(document, prototype);
-        return usual != null
-                ? usual
-                : parse(new String(document, StandardCharsets.UTF_8), prototype);
+        return parse(document, prototype, () -> false);
+    }
+
+    /**
+     * The same, with a choice of the rules.
+     *
+     * @param isLenient whether to take what only etcd 3.5 takes; only asked for unusual requests
+     */
+    public static Message parse(byte[] document, Message prototype, BooleanSupplier isLenient)
+            throws JsonSyntaxException {
+        boolean isOwn = prototype instanceof StringValue;
+        Message usual = isOwn ? null : UsualRequestReader.read(document, prototype);
+        if (usual != null) {
+            return usual;
+        }
+        String text = new String(document, StandardCharsets.UTF_8);
+        try {
+            return parse(text, prototype);
+        } catch (JsonSyntaxException e) {
+            if (!isLenient.getAsBoolean()) {
+                throw e;
+            }
+            return parse(
+                    LenientRequests.rewritten(text, prototype.getDescriptorForType()), prototype);
+        }
     }
 
     /** Parses any text. This is much slower. */

@@ -41,8 +41,10 @@ public final class ClientListener implements AutoCloseable {
 
     private final Channel socket;
     private final ChannelGroup connections;
+    private final ListeningSocket.Setup setup;
 
-    private ClientListener(Channel socket, ChannelGroup connections) {
+    private ClientListener(Channel socket, ChannelGroup connections, ListeningSocket.Setup setup) {
+        this.setup = setup;
         this.socket = socket;
         this.connections = connections;
     }
@@ -103,25 +105,28 @@ public final class ClientListener implements AutoCloseable {
         if (limit != null) {
             limit.count(socket.channel());
         }
-        socket.accept(connection -> {
-            connection.config().setRecvByteBufAllocator(reads);
-            connections.add(connection);
-            if (!connection.parent().isOpen()) {
-                // Accepted just before the listener stopped, which may have missed it among its
-                // connections.
-                var _ = connection.close();
-                return;
-            }
-            if (tls != null) {
-                connection.pipeline().addLast(new HandshakeTurn(turns));
-            }
-            Routing.begin(
-                    connection,
-                    tls,
-                    router,
-                    chosen -> connection.pipeline().addLast(sniffers.apply(chosen)));
-        });
-        return new ClientListener(socket.channel(), connections);
+        ListeningSocket.Setup setup =
+                connection -> {
+                    connection.config().setRecvByteBufAllocator(reads);
+                    connections.add(connection);
+                    if (!socket.channel().isOpen()) {
+                        // Accepted just before the listener stopped, which may have missed it among
+                        // its
+                        // connections.
+                        var _ = connection.close();
+                        return;
+                    }
+                    if (tls != null) {
+                        connection.pipeline().addLast(new HandshakeTurn(turns));
+                    }
+                    Routing.begin(
+                            connection,
+                            tls,
+                            router,
+                            chosen -> connection.pipeline().addLast(sniffers.apply(chosen)));
+                };
+        socket.accept(setup);
+        return new ClientListener(socket.channel(), connections, setup);
     }
 
     /** Warns only once, because a busy connection reaches its limit with every call. */
@@ -145,6 +150,11 @@ public final class ClientListener implements AutoCloseable {
         };
     }
 
+    /** Serves a connection that another socket has accepted like one of this listener's. */
+    public ListeningSocket.Setup setup() {
+        return setup;
+    }
+
     public int port() {
         return ((InetSocketAddress) socket.localAddress()).getPort();
     }
@@ -152,7 +162,17 @@ public final class ClientListener implements AutoCloseable {
     /** Accepts no more connections and calls. The current calls go on. */
     public void acceptNoMore() {
         closeSocket();
-        connections.forEach(ConnectionHandler::shutDown);
+        for (Channel connection : connections) {
+            connection.eventLoop().execute(() -> shutDown(connection));
+        }
+    }
+
+    private static void shutDown(Channel connection) {
+        if (connection.pipeline().last() instanceof PlainHttp.Connection http) {
+            http.closeAfterResponse();
+        } else {
+            ConnectionHandler.shutDown(connection);
+        }
     }
 
     /** Afterwards, each connection either is in the group or will close itself. */

@@ -5,6 +5,12 @@ import io.netty.channel.ChannelPipeline;
 
 /** Handles requests to the client port that do not use gRPC. */
 public interface PlainHttp {
+    /** The last handler of an HTTP/1.1 connection. */
+    interface Connection {
+        /** Closes it after the request in progress, or now if there is none. On its event loop. */
+        void closeAfterResponse();
+    }
+
     /**
      * Adds the handlers for an HTTP/1.1 connection to the end of the pipeline. Called on the
      * connection's event loop.

@@ -13,6 +13,7 @@ import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.clients.status.DiskWatchdog;
 import dev.plinth.server.clients.status.Site;
 import dev.plinth.server.clients.status.StatusEndpoints;
+import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.rpc.ServedMethod;
@@ -40,6 +41,8 @@ public final class StoreServices {
                     addedCalls,
             UnaryOperator<ServedMethod> guard) {}
 
+    private final LocalMember member;
+    private final CallMetrics calls;
     private final Services services;
     private final List<ServedMethod> methods;
     private final StatusEndpoints endpoints;
@@ -66,7 +69,8 @@ public final class StoreServices {
                         config.gates().isOn(Gate.STOP_GRPC_SERVICE_ON_DEFRAG),
                         store.addedCalls());
         methods = services.methods(spans).stream().map(store.guard()).toList();
-        CallMetrics calls =
+        member = context.state().member();
+        calls =
                 new CallMetrics(
                         measured.metrics(), clients.hasExtensiveMetrics(), measured.clock());
         MethodTable table =
@@ -109,6 +113,13 @@ public final class StoreServices {
 
     public StatusEndpoints endpoints() {
         return endpoints;
+    }
+
+    /**
+     * Whether a stop should wait: a call is running that will end, and has the leader it may need.
+     */
+    public boolean isFinishingCalls() {
+        return member.expectsLeader() && calls.hasFiniteCalls();
     }
 
     /** See {@link Services#startTimers}. */

@@ -20,6 +20,7 @@ import dev.plinth.server.json.JsonStrings;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.shared.config.Build;
+import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.shared.observe.TextForm;
@@ -98,6 +99,11 @@ public final class StatusEndpoints {
         this.metrics = metrics;
         this.watchdog = watchdog;
         this.health = new HealthMetrics(metrics);
+    }
+
+    /** Whether {@code /version} reports this version. */
+    public boolean runsAs(CompatVersion version) {
+        return member.runsAs(version);
     }
 
     public void filterMetricsWith(UnaryOperator<String> filter) {

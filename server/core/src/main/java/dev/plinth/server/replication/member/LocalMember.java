@@ -1,6 +1,7 @@
 package dev.plinth.server.replication.member;
 
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.state.cluster.ClusterMember;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -56,6 +57,16 @@ public interface LocalMember {
 
     /** The version that this member announces, such as {@code 3.7.1}. */
     String serverVersion();
+
+    /** Whether the member announces this version. Too slow for the path of every call. */
+    default boolean runsAs(CompatVersion version) {
+        return serverVersion().startsWith(version.minor() + ".");
+    }
+
+    /** Whether a read of keys without their values tells their leases, which etcd 3.7 does not. */
+    default boolean showsLeasesOfKeys() {
+        return !runsAs(CompatVersion.V3_7);
+    }
 
     /** The highest version that this member can run as without a restart. */
     default String highestVersion() {

@@ -5,6 +5,7 @@ import dev.plinth.api.membershippb.DowngradeInfoSetRequest;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.Versions;
 import dev.plinth.server.state.result.RefusedException;
@@ -68,7 +69,7 @@ public final class Downgrades {
                                         ? refused(EtcdError.NO_DOWNGRADE_IN_PROGRESS)
                                         : announce("", false))
                         .toCompletableFuture();
-        if (member.serverVersion().startsWith("3.5.")) {
+        if (member.runsAs(CompatVersion.V3_5)) {
             return ended.thenApply(_ -> clusterVersion());
         }
         return ended.handle((_, failure) -> {

@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.DoubleSupplier;
 import java.util.function.Supplier;
 
@@ -30,6 +31,16 @@ public final class Metrics {
     /** A number that only increases, returned by a function. */
     public void counter(String name, String help, DoubleSupplier value) {
         family(name, Family.Type.COUNTER, help, List.of(), Counter::new).put(new Sampled(value));
+    }
+
+    /**
+     * A counter that etcd has removed, and that exists while the member runs as a version with it.
+     */
+    public void formerCounter(
+            String name, String help, BooleanSupplier exists, DoubleSupplier value) {
+        family(name, Family.Type.COUNTER, help, List.of(), Counter::new)
+                .keptBy(() ->
+                        exists.getAsBoolean() ? Map.of(List.of(), new Sampled(value)) : Map.of());
     }
 
     /** Numbers that only increase, with labels. */

@@ -38,6 +38,7 @@ import dev.plinth.server.state.result.ResponseBody;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -127,6 +128,11 @@ public final class Applier {
         this.rights = new RequestRights(auth, lessor);
         this.consistentIndex = state.consistentIndex();
         this.recorder = recorder;
+    }
+
+    /** See {@link TxnExecutor#showLeasesIf}. */
+    public void showLeasesIf(BooleanSupplier condition) {
+        executor.showLeasesIf(condition);
     }
 
     /** Sets what applies additions, which have no effect otherwise. Only before the first entry. */

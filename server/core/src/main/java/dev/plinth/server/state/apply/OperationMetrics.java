@@ -45,6 +45,10 @@ public final class OperationMetrics {
         return putBytes.value();
     }
 
+    public long ranges() {
+        return ranges.value();
+    }
+
     public void range() {
         ranges.increment();
     }

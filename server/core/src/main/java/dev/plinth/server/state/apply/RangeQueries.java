@@ -9,6 +9,7 @@ import dev.plinth.mvcc.RangeQuery.SortOrder;
 import dev.plinth.mvcc.RangeQuery.SortTarget;
 import dev.plinth.mvcc.RangeResult;
 import java.util.Arrays;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Converts clients' range requests to queries of the store. */
@@ -34,6 +35,33 @@ public final class RangeQueries {
                 keysOnly(request, target),
                 request.getCountOnly(),
                 filter(request));
+    }
+
+    /**
+     * The query, changed so that keys without values have their leases if the member shows them.
+     *
+     * @param showsLeases only asked for such a query
+     */
+    public static RangeQuery withLeasesIf(BooleanSupplier showsLeases, RangeQuery query) {
+        return query.keys() == KeysOnly.FROM_INDEX && showsLeases.getAsBoolean()
+                ? with(KeysOnly.VALUE_CLEARED, query)
+                : query;
+    }
+
+    /** The query, with another choice of what to return of each pair. */
+    public static RangeQuery with(KeysOnly keys, RangeQuery query) {
+        return keys == query.keys()
+                ? query
+                : new RangeQuery(
+                        query.key(),
+                        query.end(),
+                        query.limit(),
+                        query.revision(),
+                        query.order(),
+                        query.target(),
+                        keys,
+                        query.countOnly(),
+                        query.filter());
     }
 
     /** Whether a query returns its pairs in the order of the index. */

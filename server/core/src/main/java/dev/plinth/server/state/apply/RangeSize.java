@@ -84,6 +84,11 @@ public final class RangeSize {
                 : Math.min(bytes, keys * largestPairBytes);
     }
 
+    /** What was measured of each pair. */
+    public RangeQuery.KeysOnly keys() {
+        return query.keys();
+    }
+
     public int largestPairBytes() {
         return largestPairBytes;
     }

@@ -25,6 +25,7 @@ import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -52,6 +53,7 @@ public final class TxnExecutor {
     private DatabaseException.@Nullable Corrupted unread;
 
     private final ResponseRoom room;
+    private BooleanSupplier showsLeases = () -> false;
 
     /** Creates an executor whose responses to writes may have any size. */
     public TxnExecutor(Lessor lessor, NamespaceCheck namespaces, OperationMetrics metrics) {
@@ -64,6 +66,18 @@ public final class TxnExecutor {
         this.lessor = lessor;
         this.namespaces = namespaces;
         this.metrics = metrics;
+    }
+
+    /**
+     * Sets whether ranges of keys without values tell their leases. That changes only responses.
+     * Call this before the first request.
+     */
+    public void showLeasesIf(BooleanSupplier condition) {
+        showsLeases = condition;
+    }
+
+    private RangeQuery query(RangeRequest request) {
+        return RangeQueries.withLeasesIf(showsLeases, RangeQueries.of(request));
     }
 
     /**
@@ -153,8 +167,7 @@ public final class TxnExecutor {
         TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
         for (RequestOp op : TxnPath.branch(request, succeeded)) {
             checkpoint.pass();
-            RangeResponse range =
-                    rangeResponse(view.range(RangeQueries.of(op.getRequestRange())), view);
+            RangeResponse range = rangeResponse(view.range(query(op.getRequestRange())), view);
             response.addResponses(ResponseOp.newBuilder().setResponseRange(range));
         }
         metrics.readTxn(request, path);
@@ -302,7 +315,7 @@ public final class TxnExecutor {
     }
 
     private @Nullable RangeResponse executeRange(RangeRequest request, WriteView view) {
-        RangeResult result = room.read(RangeQueries.of(request), view);
+        RangeResult result = room.read(query(request), view);
         return result == null ? null : rangeResponse(result, view);
     }
 

@@ -11,9 +11,15 @@ import java.util.concurrent.CompletionException;
 public final class RefusedException extends Exception {
     private static final long serialVersionUID = 1L;
     private final EtcdError error;
+    private final boolean isUnavailable;
 
     private RefusedException(EtcdError error, String text) {
+        this(error, text, false);
+    }
+
+    private RefusedException(EtcdError error, String text, boolean isUnavailable) {
         super(text, null, false, false);
+        this.isUnavailable = isUnavailable;
         this.error = error;
     }
 
@@ -29,6 +35,11 @@ public final class RefusedException extends Exception {
     /** Creates an exception for an error whose text depends on the request. */
     public static RefusedException of(EtcdError error, String text) {
         return new RefusedException(error, text);
+    }
+
+    /** Creates an exception that clients see as status Unavailable with the error's text. */
+    public static RefusedException unavailable(EtcdError error) {
+        return new RefusedException(error, error.name(), true);
     }
 
     /** Creates an exception that clients see as status Unknown with exactly this text. */
@@ -48,6 +59,11 @@ public final class RefusedException extends Exception {
         return cause instanceof RefusedException refused
                 ? refused
                 : unmapped(String.valueOf(cause.getMessage()));
+    }
+
+    /** Whether the status is Unavailable, whatever the error's own code is. */
+    public boolean isUnavailable() {
+        return isUnavailable;
     }
 
     public EtcdError error() {

@@ -21,6 +21,7 @@ import io.grpc.health.v1.HealthGrpc;
 import io.grpc.stub.MetadataUtils;
 import java.net.http.HttpResponse;
 import java.util.List;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
 /** gRPC calls to the client port, and what they have in common with HTTP requests. */
@@ -114,6 +115,24 @@ final class ClientPortTest extends OpenClientPort {
                         ClusterGrpc.newBlockingStub(channel)
                                 .memberList(MemberListRequest.getDefaultInstance()))
                 .hasMessageContaining("etcdserver: not capable");
+    }
+
+    @Test
+    void refusalsOfAMemberThatIsNotReadyHaveTheCodeOfItsVersion() {
+        ThrowingCallable call =
+                () ->
+                        ClusterGrpc.newBlockingStub(channel)
+                                .memberList(MemberListRequest.getDefaultInstance());
+        member.learner = true;
+        member.serverVersion = "3.6.14";
+        assertThatThrownBy(call)
+                .hasMessage("FAILED_PRECONDITION: etcdserver: rpc not supported for learner");
+
+        member.serverVersion = "3.5.30";
+        assertThatThrownBy(call)
+                .hasMessage("UNAVAILABLE: etcdserver: rpc not supported for learner");
+        member.clusterVersion = null;
+        assertThatThrownBy(call).hasMessage("UNAVAILABLE: etcdserver: not capable");
     }
 
     @Test

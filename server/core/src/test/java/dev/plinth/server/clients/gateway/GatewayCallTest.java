@@ -49,6 +49,7 @@ final class GatewayCallTest {
                         (MethodDescriptor<Message, Message>) method,
                         new JsonResponses(
                                 WatchResponse.getDescriptor(), true, new JsonShape.Shapes()),
+                        Dialect.CURRENT,
                         response,
                         Runnable::run,
                         Runnable::run,
@@ -113,6 +114,7 @@ final class GatewayCallTest {
                         HttpGateway.ofMessages(KVGrpc.getPutMethod()),
                         new JsonResponses(
                                 PutResponse.getDescriptor(), false, new JsonShape.Shapes()),
+                        Dialect.CURRENT,
                         response,
                         Runnable::run,
                         Runnable::run,

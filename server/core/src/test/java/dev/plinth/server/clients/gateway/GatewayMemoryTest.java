@@ -50,6 +50,7 @@ final class GatewayMemoryTest {
                             HttpGateway.ofMessages(WatchGrpc.getWatchMethod()),
                             new JsonResponses(
                                     WatchResponse.getDescriptor(), true, new JsonShape.Shapes()),
+                            Dialect.CURRENT,
                             response,
                             loop::add,
                             Runnable::run,

@@ -13,6 +13,7 @@ import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.RequestBody;
 import dev.plinth.server.replication.peer.http.WholeBody;
+import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.Executor;
@@ -104,7 +105,7 @@ public final class HashEndpoint implements PeerRouter.Endpoint {
         json.append(hash.currentRevision()).append('}');
         append(json, "hash", hash.hash());
         append(json, "compact_revision", hash.compactRevision());
-        if (!member.serverVersion().startsWith("3.5.")) {
+        if (!member.runsAs(CompatVersion.V3_5)) {
             append(json, "hash_revision", hash.revision());
         }
         return json.append('}').toString();

@@ -5,6 +5,7 @@ import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.RequestBody;
+import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.walio.io.Clock;
@@ -84,7 +85,7 @@ public final class MemberEndpoints implements PeerRouter.Endpoint {
         json.append(member.serverVersion());
         json.append("\",\"etcdcluster\":\"").append(cluster == null ? "not_decided" : cluster);
         // In 3.5, this response has no storage version.
-        if (!member.serverVersion().startsWith("3.5.")) {
+        if (!member.runsAs(CompatVersion.V3_5)) {
             json.append("\",\"storage\":\"").append(storage == null ? "unknown" : storage);
         }
         // Only Plinth has this field, and etcd ignores it.

@@ -17,6 +17,7 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,7 +58,7 @@ public final class PeerListener implements AutoCloseable {
             @Nullable ServerTls tls,
             PeerRequests requests)
             throws IOException {
-        return start(bind(address, group, kind, options), readNanos, tls, requests);
+        return start(bind(address, group, kind, options), readNanos, tls, requests, () -> null);
     }
 
     /**
@@ -81,17 +82,25 @@ public final class PeerListener implements AutoCloseable {
         return ListeningSocket.bind(bootstrap, address);
     }
 
-    /** Starts accepting on a socket from {@link #bind}. */
+    /**
+     * Starts accepting on a socket from {@link #bind}.
+     *
+     * @param clients returns what serves a gRPC client without TLS; null to refuse it
+     */
     public static PeerListener start(
             ListeningSocket socket,
             long readNanos,
             @Nullable ServerTls tls,
-            PeerRequests requests) {
+            PeerRequests requests,
+            Supplier<ListeningSocket.@Nullable Setup> clients) {
         ChannelGroup connections =
                 new DefaultChannelGroup(socket.channel().eventLoop(), /* stayClosed= */ true);
         FairReads reads = new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock());
         socket.accept(connection -> {
             connection.config().setRecvByteBufAllocator(reads);
+            if (tls == null) {
+                connection.pipeline().addLast(new ClientSniffer(clients));
+            }
             connection
                     .pipeline()
                     .addLast(new IdleStateHandler(readNanos, 0, 0, TimeUnit.NANOSECONDS));

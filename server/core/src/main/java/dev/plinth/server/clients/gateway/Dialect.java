@@ -1,0 +1,66 @@
+package dev.plinth.server.clients.gateway;
+
+import com.google.protobuf.Message;
+import dev.plinth.server.clients.json.JsonMapping;
+import dev.plinth.server.clients.json.JsonSyntaxException;
+import dev.plinth.server.json.JsonStrings;
+import io.grpc.Status;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import java.util.Objects;
+import java.util.function.BooleanSupplier;
+
+/**
+ * What the gateway does differently while the member runs as etcd 3.5, whose clients look for other
+ * fields in an error. Errors then have these fields as well as the later ones. Any thread.
+ *
+ * @param isOld whether the member runs as 3.5 at the moment; a usual call does not ask
+ */
+record Dialect(BooleanSupplier isOld) {
+    /** That of etcd 3.6 and later. */
+    static final Dialect CURRENT = new Dialect(() -> false);
+
+    Message parse(byte[] document, Message prototype) throws JsonSyntaxException {
+        return JsonMapping.parse(document, prototype, isOld);
+    }
+
+    HttpResponseStatus httpStatus(Status status) {
+        return status.getCode() == Status.Code.CANCELLED && isOld.getAsBoolean()
+                ? HttpResponseStatus.REQUEST_TIMEOUT
+                : HttpStatus.of(status.getCode());
+    }
+
+    /** For a request with another method than POST. */
+    HttpResponseStatus wrongMethod() {
+        return isOld.getAsBoolean()
+                ? HttpResponseStatus.METHOD_NOT_ALLOWED
+                : HttpResponseStatus.NOT_IMPLEMENTED;
+    }
+
+    /** The body of a failed call. */
+    byte[] error(Status status) {
+        String current = JsonMapping.error(status);
+        if (!isOld.getAsBoolean()) {
+            return JsonMapping.utf8(current);
+        }
+        String text = JsonStrings.quote(Objects.requireNonNullElse(status.getDescription(), ""));
+        return JsonMapping.utf8("{\"error\":" + text + "," + current.substring(1));
+    }
+
+    /** The last line of a failed stream. */
+    byte[] streamError(Status status) {
+        String fields = JsonMapping.error(status);
+        if (isOld.getAsBoolean()) {
+            HttpResponseStatus http = httpStatus(status);
+            fields =
+                    "{\"grpc_code\":"
+                            + status.getCode().value()
+                            + ",\"http_code\":"
+                            + http.code()
+                            + ",\"http_status\":"
+                            + JsonStrings.quote(http.reasonPhrase())
+                            + ","
+                            + fields.substring(1);
+        }
+        return JsonMapping.utf8("{\"error\":" + fields + "}\n");
+    }
+}

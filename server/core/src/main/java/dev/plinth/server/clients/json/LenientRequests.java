@@ -1,0 +1,98 @@
+package dev.plinth.server.clients.json;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParseException;
+import com.google.gson.JsonParser;
+import com.google.gson.JsonPrimitive;
+import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Descriptors.OneofDescriptor;
+import java.util.Base64;
+
+/**
+ * Rewrites what only etcd 3.5 accepts into the usual form. Of a field that appears twice, it takes
+ * the last value, and the one with the name in lowerCamelCase. Of several alternatives of a {@code
+ * oneof}, it takes the last one in the schema. Bytes may be an array of numbers, and {@code null}
+ * stands for an empty request or an empty element.
+ */
+final class LenientRequests {
+    private LenientRequests() {}
+
+    /**
+     * Returns a document that the parser refuses if etcd 3.5 refuses the original.
+     *
+     * @param document valid JSON
+     */
+    static String rewritten(String document, Descriptor message) throws JsonSyntaxException {
+        try {
+            return message(JsonParser.parseString(document), message).toString();
+        } catch (JsonParseException e) {
+            throw new JsonSyntaxException(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private static JsonElement message(JsonElement element, Descriptor message) {
+        JsonObject result = new JsonObject();
+        if (!(element instanceof JsonObject given)) {
+            return element.isJsonNull() ? result : element;
+        }
+        for (FieldDescriptor field : message.getFields()) {
+            JsonElement value =
+                    given.get(
+                            given.has(field.getJsonName()) ? field.getJsonName() : field.getName());
+            if (value == null || value.isJsonNull()) {
+                continue;
+            }
+            OneofDescriptor alternatives = field.getContainingOneof();
+            if (alternatives != null) {
+                alternatives.getFields().forEach(other -> result.remove(other.getName()));
+            }
+            result.add(
+                    field.getName(),
+                    field.isRepeated() ? list(value, field) : single(value, field));
+        }
+        return result;
+    }
+
+    private static JsonElement list(JsonElement value, FieldDescriptor field) {
+        if (value instanceof JsonArray elements) {
+            elements.asList().replaceAll(element -> single(element, field));
+        }
+        return value;
+    }
+
+    private static JsonElement single(JsonElement value, FieldDescriptor field) {
+        return switch (field.getJavaType()) {
+            case MESSAGE -> message(value, field.getMessageType());
+            case BYTE_STRING -> value instanceof JsonArray numbers ? base64(numbers) : value;
+            case STRING -> value.isJsonNull() ? new JsonPrimitive("") : value;
+            case ENUM -> value.isJsonNull() ? new JsonPrimitive(0) : value;
+            default -> value;
+        };
+    }
+
+    private static JsonElement base64(JsonArray numbers) {
+        byte[] bytes = new byte[numbers.size()];
+        for (int i = 0; i < bytes.length; i++) {
+            int number = digits(numbers.get(i));
+            if (number < 0 || number > 255) {
+                return numbers;
+            }
+            bytes[i] = (byte) number;
+        }
+        return new JsonPrimitive(Base64.getEncoder().encodeToString(bytes));
+    }
+
+    /** The value of a number of up to three digits; -1 for anything else. */
+    private static int digits(JsonElement element) {
+        if (!(element instanceof JsonPrimitive number) || !number.isNumber()) {
+            return -1;
+        }
+        String text = number.getAsString();
+        return text.length() <= 3 && text.chars().allMatch(Character::isDigit)
+                ? Integer.parseInt(text)
+                : -1;
+    }
+}

@@ -1,0 +1,49 @@
+package dev.plinth.server.replication.peer.http;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import dev.plinth.server.shared.sockets.ListeningSocket;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import java.io.IOException;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The first handler of a connection to the peer port, until its first bytes arrive. Members speak
+ * HTTP/1.1, so one that begins with HTTP/2's preface comes from a gRPC client.
+ */
+final class ClientSniffer extends ChannelInboundHandlerAdapter {
+    private static final String PREFACE_START = "PRI ";
+
+    private final Supplier<ListeningSocket.@Nullable Setup> clients;
+
+    /**
+     * @param clients returns what serves a client; null while this port serves none
+     */
+    ClientSniffer(Supplier<ListeningSocket.@Nullable Setup> clients) {
+        this.clients = clients;
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext ctx, Object message) throws IOException {
+        ListeningSocket.Setup setup =
+                message instanceof ByteBuf bytes && isPreface(bytes) ? clients.get() : null;
+        if (setup != null) {
+            while (!equals(ctx.pipeline().last())) {
+                ctx.pipeline().removeLast();
+            }
+            setup.begin(ctx.channel());
+        }
+        ctx.fireChannelRead(message);
+        if (!ctx.isRemoved()) {
+            ctx.pipeline().remove(this);
+        }
+    }
+
+    private static boolean isPreface(ByteBuf bytes) {
+        int length = Math.min(bytes.readableBytes(), PREFACE_START.length());
+        return bytes.toString(bytes.readerIndex(), length, US_ASCII).equals(PREFACE_START);
+    }
+}
