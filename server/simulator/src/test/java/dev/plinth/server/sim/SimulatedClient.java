@@ -308,6 +308,11 @@ public final class SimulatedClient {
                     }
 
                     @Override
+                    public boolean isRepeatable() {
+                        return true;
+                    }
+
+                    @Override
                     public void applied(ApplyResult result) {
                         asked.afterTurn(() -> history.acknowledged(operation));
                         switch (result) {

@@ -271,6 +271,11 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
     }
 
     @Override
+    public boolean isRepeatable() {
+        return true;
+    }
+
+    @Override
     public void applied(ApplyResult result) {
         proposalEnded();
         admission.proposer().release(array, null);

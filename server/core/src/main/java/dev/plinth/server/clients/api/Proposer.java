@@ -198,6 +198,11 @@ final class Proposer {
         }
 
         @Override
+        public boolean isRepeatable() {
+            return true;
+        }
+
+        @Override
         public boolean isAwaited() {
             return outcome.isAwaited();
         }

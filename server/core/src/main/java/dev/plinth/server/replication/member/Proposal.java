@@ -62,6 +62,14 @@ public interface Proposal {
     }
 
     /**
+     * Whether to propose the entry again if a change of the leader has lost it. That is right for a
+     * client's write. What a member decides by itself may be out of date under the next leader.
+     */
+    default boolean isRepeatable() {
+        return false;
+    }
+
+    /**
      * The term in which this member must be the leader for the entry to be proposed. Otherwise, it
      * fails with {@link EtcdError#NOT_LEADER} and is not forwarded. 0 if any member may propose the
      * entry.

@@ -177,8 +177,13 @@ public final class ForwardedProposals {
     private void dropLate(long nowNanos, boolean isLeader) {
         long nanosMax = isLeader ? waitNanosMax : PASS_ON_NANOS_MAX;
         while (!queue.isEmpty() && nowNanos - queue.element().receivedNanos() >= nanosMax) {
+            Message late = take();
+            if (!isLeader && late.term() != 0) {
+                // Its sender proposes it again under the next leader.
+                continue;
+            }
             drop(
-                    take(),
+                    late,
                     isLeader
                             ? "they waited too long for the log; look for a slow disk or follower"
                             : "this member is not the leader");

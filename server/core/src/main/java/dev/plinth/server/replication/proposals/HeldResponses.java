@@ -24,7 +24,7 @@ public final class HeldResponses implements Waiters {
     private final Waiters waiters;
     private final long[] ids = new long[GROUP_MAX];
 
-    /** Whoever takes a result out of its slot completes the waiter. */
+    /** Two threads may complete the same waiter, which only gets the first result. */
     private final AtomicReferenceArray<@Nullable ApplyResult> results =
             new AtomicReferenceArray<>(GROUP_MAX);
 
@@ -80,8 +80,11 @@ public final class HeldResponses implements Waiters {
             ApplyResult result = results.get(i);
             long id = ids[i];
             // Each entry has its own result. If that is still there, the id belongs to it.
-            if (result != null && results.compareAndSet(i, result, null)) {
+            if (result != null && results.compareAndSet(i, result, result)) {
+                // Complete first. When the apply loop has released all it finds, no waiter of an
+                // applied entry may be left, or the entry would be proposed again.
                 waiters.complete(id, result);
+                var _ = results.compareAndSet(i, result, null);
             }
         }
     }

@@ -23,8 +23,8 @@ import java.util.function.BooleanSupplier;
  * have written something else since, and the old value would overwrite it. So we check each
  * proposal's deadline immediately before appending it.
  *
- * <p>Where raft can, it binds each proposal to the current term. One that a change of the leader
- * has lost is then known to be lost, and returns to this queue.
+ * <p>Where raft can, it binds each repeatable proposal to the current term. One that a change of
+ * the leader has lost is then known to be lost, and returns to this queue.
  *
  * <p>Only the raft loop uses this, except where a method says otherwise.
  */
@@ -131,8 +131,8 @@ public final class ProposalQueue {
     }
 
     /**
-     * Passes the waiting proposals, up to a limit, to raft as a single append. Returns how many
-     * have left the queue, including those that were too late.
+     * Passes the waiting proposals, up to a limit, to raft, normally as one append. Returns how
+     * many have left the queue, including those that were too late.
      */
     public int append(RawNode node, long roomBytes) {
         if (queue.isEmpty() || !node.takesProposals()) {
@@ -144,6 +144,7 @@ public final class ProposalQueue {
         long bytes = 0;
         long takenBytes = 0;
         int taken = 0;
+        long lastId = 0;
         while (entries.size() < APPEND_ENTRIES_MAX && bytes < bytesMax) {
             Proposal proposal = queue.poll();
             if (proposal == null) {
@@ -152,6 +153,11 @@ public final class ProposalQueue {
             taken++;
             takenBytes += proposal.entryLength();
             if (mayEnter(proposal, node, nowNanos)) {
+                if (!appending.isEmpty()
+                        && isBound(appending.getFirst(), node) != isBound(proposal, node)) {
+                    propose(node);
+                }
+                lastId = proposal.requestId();
                 entries.add(
                         node.proposal(proposal.entry(), 0, proposal.entryLength(), entries.size()));
                 appending.add(proposal);
@@ -160,15 +166,20 @@ public final class ProposalQueue {
         }
         waitingBytes.addAndGet(-takenBytes);
         if (!entries.isEmpty()) {
-            window.proposed(appending.getLast().requestId(), bytes, nowNanos);
+            window.proposed(lastId, bytes, nowNanos);
             propose(node);
         }
         return taken;
     }
 
+    /** Whether a proposal is for the current term only. */
+    private static boolean isBound(Proposal proposal, RawNode node) {
+        return proposal.isRepeatable() && node.canProposeInTerm();
+    }
+
     private void propose(RawNode node) {
         try {
-            if (node.canProposeInTerm()) {
+            if (isBound(appending.getFirst(), node)) {
                 node.proposeInTerm(entries);
             } else {
                 node.propose(entries);
@@ -189,7 +200,7 @@ public final class ProposalQueue {
      */
     private boolean mayEnter(Proposal proposal, RawNode node, long nowNanos) {
         long id = proposal.requestId();
-        long boundTo = node.canProposeInTerm() ? node.term() : WaitRegistry.ANY_TERM;
+        long boundTo = isBound(proposal, node) ? node.term() : WaitRegistry.ANY_TERM;
         if (!waiters.beginAttempt(id, boundTo, nowNanos)) {
             return false;
         }

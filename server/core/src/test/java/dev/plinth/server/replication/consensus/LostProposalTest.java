@@ -110,6 +110,24 @@ final class LostProposalTest {
     }
 
     @Test
+    void decisionOfADeposedLeaderIsNotRepeatedWithTheWritesAroundIt() {
+        cluster.stop(leader);
+        OneMember.Outcome before = cluster.at(leader).propose();
+        OneMember.Outcome decision = cluster.at(leader).propose();
+        OneMember.Outcome after = cluster.at(leader).propose();
+        decision.isRepeatable = false;
+        cluster.at(leader).raftTurn();
+        cluster.wire.clear();
+        cluster.pass(ELECTION_NANOS);
+
+        cluster.goOn(leader);
+        cluster.pass(OneMember.TIMEOUT_NANOS);
+        assertAppliedOnce(before);
+        assertAppliedOnce(after);
+        assertThat(cluster.at(follower).appliedIds).doesNotContain(decision.requestId());
+    }
+
+    @Test
     void writeWhoseCallerHasLeftIsNotRepeated() {
         OneMember.Outcome write = forwardToPausedLeader();
         write.isGivenUp = true;

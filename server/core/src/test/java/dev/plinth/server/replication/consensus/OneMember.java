@@ -53,6 +53,8 @@ public final class OneMember implements AutoCloseable {
         /** Whether the caller no longer waits for the result. */
         boolean isGivenUp;
 
+        boolean isRepeatable = true;
+
         public Outcome(long id, long leadersTerm) {
             this(id, leadersTerm, Long.BYTES);
         }
@@ -74,6 +76,11 @@ public final class OneMember implements AutoCloseable {
         @Override
         public long leadersTerm() {
             return leadersTerm;
+        }
+
+        @Override
+        public boolean isRepeatable() {
+            return isRepeatable;
         }
 
         @Override
