@@ -98,6 +98,11 @@ public final class CatalogStore implements Addition {
         List.copyOf(content.leaving()).forEach(member -> content.setLeaving(member, false));
     }
 
+    /** Only for a database that no member has open. */
+    synchronized Content content() {
+        return content;
+    }
+
     private Content read(Map<String, ByteString> all) throws IOException {
         Content read = new Content(rows, homeId, listener::keyspaceChanged);
         for (Map.Entry<String, ByteString> row : all.entrySet()) {

@@ -1,7 +1,9 @@
 package dev.plinth.keyspaces.catalog;
 
+import java.util.Collections;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * One raft group. A restore replaces it with another one of the same name.
@@ -155,6 +157,19 @@ public record Keyspace(
                 seats,
                 keepUntilMillis,
                 origin);
+    }
+
+    /** The active keyspace with these settings, of which each of these members has a replica. */
+    Keyspace restoredAs(long newClusterId, Set<Long> members) {
+        return new Keyspace(
+                name,
+                newClusterId,
+                State.ACTIVE,
+                address,
+                quotaBytes,
+                Collections.min(members),
+                members.stream().collect(Collectors.toMap(id -> id, id -> id)),
+                0);
     }
 
     Keyspace with(Map<Long, Long> newSeats) {

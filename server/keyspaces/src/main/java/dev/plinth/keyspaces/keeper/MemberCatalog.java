@@ -49,8 +49,8 @@ public final class MemberCatalog {
 
     /**
      * A restore, also by etcdutl, begins a log with one entry for each member. Any other log has
-     * more than those before it has a keyspace. The marks reach the file with the next index at the
-     * latest.
+     * more than those before it has a keyspace, and so has that of a restore which has brought the
+     * keyspaces back too. The marks reach the file with the next index at the latest.
      */
     static void loadAtStart(CatalogStore store, Backend backend, ClusterView members)
             throws IOException {

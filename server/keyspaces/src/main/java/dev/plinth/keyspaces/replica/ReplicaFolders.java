@@ -70,11 +70,15 @@ final class ReplicaFolders {
     private boolean isDurable;
 
     ReplicaFolders(Surroundings main) {
-        disk = main.disk();
-        root = main.dir().root().resolve(FOLDER);
-        logs = main.dir().wal().resolve(FOLDER);
-        hasSeparateLogs = main.config().identity().walDir() != null;
-        log = main.log();
+        this(main.disk(), main.dir(), main.config().identity().walDir() != null, main.log());
+    }
+
+    ReplicaFolders(Disk disk, DataDir main, boolean hasSeparateLogs, Log log) {
+        this.disk = disk;
+        this.root = main.root().resolve(FOLDER);
+        this.logs = main.wal().resolve(FOLDER);
+        this.hasSeparateLogs = hasSeparateLogs;
+        this.log = log;
     }
 
     /** The folders below which all files of replicas are. */
@@ -126,7 +130,22 @@ final class ReplicaFolders {
         return id;
     }
 
-    private OptionalLong idIn(Path data) throws IOException {
+    /** The data directories of the replicas, without those that were set aside. Changes nothing. */
+    List<Path> directories() throws IOException {
+        return folders(root).stream()
+                .filter(folder -> folder.suffix().isEmpty())
+                .map(Folder::path)
+                .sorted()
+                .toList();
+    }
+
+    /** Where {@code --wal-dir} has the log of a data directory, which may have been set aside. */
+    Path separateLog(Path data, long replicaId) {
+        Matcher parts = NAME.matcher(name(data));
+        return logOf(parts.matches() ? parts.group(1) : name(data), replicaId);
+    }
+
+    OptionalLong idIn(Path data) throws IOException {
         List<String> names =
                 namesIn(member(data)).stream().filter(ID_FILE.asMatchPredicate()).toList();
         return names.size() == 1

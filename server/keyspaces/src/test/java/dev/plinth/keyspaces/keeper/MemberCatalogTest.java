@@ -8,9 +8,11 @@ import dev.plinth.keyspaces.catalog.CatalogRows;
 import dev.plinth.keyspaces.catalog.CatalogStore;
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.StoredCatalog;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.result.RefusedException;
@@ -57,6 +59,30 @@ class MemberCatalogTest {
             }
             return store;
         }
+    }
+
+    @Test
+    void restoreOfTheWholeClusterLeavesNoCreationUnfinished() throws Exception {
+        run(
+                new Change.Create("shop", 10, new Address(2479, List.of(), List.of()), 5, 1, 0, 0),
+                new Change.Activate(10, 0),
+                new Change.Create("shop", 11, Address.NONE, 0, 1, 10, 0),
+                new Change.Create("new", 12, Address.NONE, 0, 1, 0, 0));
+        try (Database restored = database();
+                WriteTransaction change = restored.beginWrite()) {
+            assertThat(StoredCatalog.live(change.root()))
+                    .extracting(Keyspace::clusterId)
+                    .containsExactly(12L, 10L);
+            RestoredDatabase.setMembers(change, MEMBERS, 2);
+            StoredCatalog.restore(change.root(), 77, Set.of(1L), Map.of(10L, 20L));
+            change.commit();
+        }
+
+        CatalogStore later = run();
+        assertThat(later.catalog().keyspaces())
+                .map(each -> each.clusterId() + " " + each.state() + " " + each.isOrphan())
+                .containsExactly("12 ACTIVE true", "20 ACTIVE false");
+        assertThat(requireNonNull(later.get(20)).address().port()).isEqualTo(2479);
     }
 
     @Test

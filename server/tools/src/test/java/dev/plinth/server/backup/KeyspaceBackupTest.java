@@ -9,6 +9,8 @@ import dev.plinth.client.Cluster;
 import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.backup.restore.Goal;
 import dev.plinth.server.backup.restore.HistoryChoice;
+import dev.plinth.server.backup.restore.KeyCollector;
+import dev.plinth.server.backup.restore.Replay;
 import dev.plinth.server.testing.MemoryTarget;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -225,6 +227,56 @@ class KeyspaceBackupTest {
         assertThat(watch.losses()).isOne();
         pass(MINUTE);
         assertThat(watch.losses()).isEqualTo(8);
+    }
+
+    @Test
+    void idleKeyspaceHasEveryLaterTime_butNotOneInAGap() throws IOException {
+        Group shop = new Group("a");
+        shop.put("1");
+        pass(HOUR);
+        Goal idle = BackupSite.time(site.millis);
+        assertThatThrownBy(() -> get("a", idle)).hasMessageContaining("does not have");
+        assertThat(getIfIdle("a", idle)).isEqualTo("1");
+
+        site.target.isDown = true;
+        for (int i = 0; i < 200; i++) {
+            shop.cluster.put("k", "x".repeat(10_000));
+        }
+        site.target.isDown = false;
+        pass(MINUTE);
+        assertThatThrownBy(() -> getIfIdle("a", idle)).hasMessageContaining("does not have");
+    }
+
+    @Test
+    void groupThatWasIdleUntilItsRestoreHasThatTime() throws IOException {
+        Group first = new Group("10000000a");
+        first.put("first");
+        pass(HOUR);
+        Goal idle = BackupSite.time(site.millis);
+        var _ = first.driver.stop();
+        pass(HOUR);
+        Group second = new Group(Long.toHexString(Lineage.next(0x10000000aL, "content")));
+        second.put("second");
+        pass(HOUR);
+
+        assertThat(getIfIdle(second.cluster.id, idle)).isEqualTo("first");
+        assertThat(getIfIdle(second.cluster.id, BackupSite.time(site.millis))).isEqualTo("second");
+    }
+
+    private String getIfIdle(String keyspace, Goal goal) throws IOException {
+        HistoryChoice choice = new HistoryChoice(site.archive());
+        choice.keepKeyspace(keyspace);
+        choice.allowIdleEnd();
+        KeyCollector found = new KeyCollector(BackupSite.bytes("k"), false);
+        var _ =
+                new Replay(
+                                site.archive(),
+                                choice.choose("", goal, site::warn).history(),
+                                goal,
+                                found,
+                                site)
+                        .run();
+        return found.pairs().getFirst().getValue().toStringUtf8();
     }
 
     @Test

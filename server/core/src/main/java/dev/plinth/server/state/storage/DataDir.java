@@ -28,6 +28,8 @@ public final class DataDir {
     /** etcd's v2 proxy kept a directory of this name. */
     static final String PROXY = "proxy";
 
+    private static final String UNFINISHED_RESTORE = "restore.unfinished";
+
     private final Disk disk;
     private final Path root;
     private final Path wal;
@@ -56,6 +58,11 @@ public final class DataDir {
         return root.resolve("member.former");
     }
 
+    /** Exists while a restore writes to the directory, and after one was interrupted. */
+    public Path unfinishedRestore() {
+        return root.resolve(UNFINISHED_RESTORE);
+    }
+
     public Path wal() {
         return wal;
     }
@@ -71,7 +78,7 @@ public final class DataDir {
     /**
      * Whether a member has used the directory before. Logs a warning about unknown files in it.
      *
-     * @throws StartException if its content is too old for current releases
+     * @throws StartException if its content is too old for current releases, or half restored
      */
     public boolean isUsed() throws StartException {
         List<String> names;
@@ -83,6 +90,12 @@ public final class DataDir {
                             && disk.status(root.resolve(PROXY)).kind() != FileStatus.Kind.REGULAR;
         } catch (IOException e) {
             throw new StartException("cannot access data directory: " + e.getMessage(), e);
+        }
+        if (names.contains(UNFINISHED_RESTORE)) {
+            throw new StartException(
+                    "the restore into "
+                            + root
+                            + " has not finished; wait for it, or repeat its command");
         }
         boolean hasMember = names.contains("member");
         if (hasProxy) {

@@ -46,6 +46,12 @@ public final class RestoredDatabase {
      */
     public static void setMembers(
             WriteTransaction change, ClusterView founders, long appliedIndex) {
+        setMembers(change, founders, appliedIndex, RestoredMember.TERM);
+    }
+
+    /** The same for a log that begins in another term. */
+    public static void setMembers(
+            WriteTransaction change, ClusterView founders, long appliedIndex, long term) {
         clear(change, SchemaBucket.MEMBERS_REMOVED);
         Bucket members = clear(change, SchemaBucket.MEMBERS);
         for (ClusterMember member : founders.list()) {
@@ -55,7 +61,7 @@ public final class RestoredDatabase {
         }
         Bucket meta = change.createBucketIfMissing(SchemaBucket.META.nameBytes());
         meta.put(MetaKeys.consistentIndex(), number(appliedIndex));
-        meta.put(MetaKeys.term(), number(RestoredMember.TERM));
+        meta.put(MetaKeys.term(), number(term));
         meta.put(
                 MetaKeys.confState(),
                 ConfStateJson.write(founders.confState()).getBytes(StandardCharsets.UTF_8));

@@ -101,6 +101,35 @@ public final class RestoredMember {
     }
 
     /**
+     * Writes a log without entries, like that of a member that has just received a snapshot.
+     *
+     * @param founders the members, as the database has them
+     * @param start the last entry that the database counts as applied
+     */
+    public static void writeAfter(
+            Disk disk,
+            Clock clock,
+            DataDir dir,
+            WalMetadata owner,
+            ClusterView founders,
+            SnapshotMetadata start,
+            CompatVersion compat,
+            WalOptions options)
+            throws IOException {
+        WireForm form = WalFiles.form(compat);
+        new SnapFiles(disk, dir.snap(), form, clock, new Metrics())
+                .save(new Snapshot(Bytes.utf8(V2Store.write(founders)), start));
+        try (WriteAheadLog wal =
+                WriteAheadLog.create(disk, clock, dir.wal(), owner.encode(), options)) {
+            WalEntryLog entries = new WalEntryLog(wal, form);
+            entries.saveSnapshot(start);
+            entries.saveState(
+                    new HardState(start.term(), founders.members().firstKey(), start.index()));
+            entries.sync();
+        }
+    }
+
+    /**
      * Writes the log of a cluster without content. It has no snapshot, so other members can catch
      * up from its first entry. One entry adds each founder, and the last one sets the version.
      *

@@ -1,5 +1,8 @@
 package dev.plinth.server.backup.archive;
 
+import dev.plinth.server.state.snapshot.SavedSnapshot;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.random.RandomGenerator;
 
 /**
@@ -15,6 +18,18 @@ public final class Lineage {
     /** The cluster ID of a group that replaces this one. */
     public static long next(long clusterId, RandomGenerator random) {
         return clusterId ^ (random.nextLong(1, KEPT + 1) << Integer.SIZE);
+    }
+
+    /**
+     * The same for members that cannot talk to each other yet. They get the same ID if they start
+     * from the same content.
+     *
+     * @param content says what the new group begins with
+     */
+    public static long next(long clusterId, String content) {
+        byte[] digest = SavedSnapshot.sha256().digest(content.getBytes(StandardCharsets.UTF_8));
+        long change = Long.remainderUnsigned(ByteBuffer.wrap(digest).getLong(), KEPT) + 1;
+        return clusterId ^ (change << Integer.SIZE);
     }
 
     public static boolean isSame(long clusterId, long otherId) {

@@ -56,6 +56,8 @@ public final class HistoryChoice {
 
     private final Catalog catalog;
     private final List<Extent> all = new ArrayList<>();
+    private boolean isOfKeyspace;
+    private boolean mayBeIdle;
 
     /**
      * Looks at a target.
@@ -89,6 +91,7 @@ public final class HistoryChoice {
      * @throws IOException if there is no such history
      */
     public void keepKeyspace(String cluster) throws IOException {
+        isOfKeyspace = true;
         String wanted = cluster.isEmpty() ? all.getLast().cluster() : cluster;
         List<Extent> own =
                 all.stream().filter(each -> Lineage.isSame(each.cluster(), wanted)).toList();
@@ -106,6 +109,28 @@ public final class HistoryChoice {
         if (!own.isEmpty()) {
             all.retainAll(own);
         }
+    }
+
+    /**
+     * Leaves only the histories with exactly this cluster ID, without those from before and after a
+     * restore of the keyspace.
+     *
+     * @throws IOException if there is no such history
+     */
+    public void keepGroup(String cluster) throws IOException {
+        if (all.stream().noneMatch(each -> each.cluster().equals(cluster))) {
+            throw new IOException(
+                    "the backup has no history of cluster " + cluster + ", but:" + lines(all));
+        }
+        all.removeIf(each -> !each.cluster().equals(cluster));
+    }
+
+    /**
+     * Accepts a time after the end of a history, unless changes are known to be missing there. An
+     * idle keyspace stores no heartbeats, so its history ends with its last change.
+     */
+    public void allowIdleEnd() {
+        mayBeIdle = true;
     }
 
     /** The histories with a name, or all of them if it is empty. There is at least one. */
@@ -198,7 +223,11 @@ public final class HistoryChoice {
             // Of the groups that a keyspace has had, only one is active at a time.
             if (!other.cluster().equals(extent.cluster())
                     && Lineage.isSame(other.cluster(), extent.cluster())
-                    && other.history().last().number() > last.number()) {
+                    && other.history().last().number() > last.number()
+                    // But a main store may go on beside a trial restore of it.
+                    && (isOfKeyspace
+                            || extent.last().millis()
+                                    <= start(other).millis() + Goal.SKEW_MILLIS)) {
                 return true;
             }
             boolean isUnlabelled = other.cluster().isEmpty() || extent.cluster().isEmpty();
@@ -219,7 +248,8 @@ public final class HistoryChoice {
                 && start.millis() + Goal.SKEW_MILLIS > end.millis();
     }
 
-    private static Moment start(Extent extent) throws IOException {
+    /** The first moment that a history has, even if it cannot be restored. */
+    public static Moment start(Extent extent) throws IOException {
         for (History.Stretch stretch : extent.history().stretches()) {
             Moment first = stretch.segment().first();
             if (first != null) {
@@ -238,6 +268,10 @@ public final class HistoryChoice {
             }
         }
         List<Extent> open = open(offered);
+        Extent idle = found.isEmpty() && mayBeIdle ? idleAt(offered, goal) : null;
+        if (idle != null) {
+            return idle;
+        }
         if (found.isEmpty()) {
             // Whoever notes the time after a write has a time just after that write's own.
             for (Extent each : open) {
@@ -276,6 +310,24 @@ public final class HistoryChoice {
             throw several(goal, rivals);
         }
         return chosen;
+    }
+
+    /** The history that was the present at a time after its end; null if there is none. */
+    private @Nullable Extent idleAt(List<Extent> offered, Goal goal) throws IOException {
+        Extent present = null;
+        for (Extent each : offered) {
+            present = start(each).millis() <= goal.millis() ? each : present;
+        }
+        if (goal.millis() == Goal.ANY || present == null || !present.beginsBefore(goal)) {
+            return null;
+        }
+        for (Extent next : all) {
+            // The same log goes on after a gap, in which the keyspace was not idle.
+            if (next.cluster().equals(present.cluster()) && continuesLog(next, present)) {
+                return null;
+            }
+        }
+        return present;
     }
 
     /** Whether a time is between a history and the next one, which begins at the same revision. */

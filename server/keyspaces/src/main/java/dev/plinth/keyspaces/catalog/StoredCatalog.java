@@ -1,0 +1,122 @@
+package dev.plinth.keyspaces.catalog;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.pagestore.Cursor;
+import dev.plinth.server.state.cluster.ClusterView;
+import java.io.IOException;
+import java.lang.foreign.ValueLayout;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** The catalog in a main store's database that no member has open, such as a snapshot. */
+public final class StoredCatalog {
+    private StoredCatalog() {}
+
+    /**
+     * The keyspaces that are not deleted, by name. During a restore, that is the one that serves.
+     *
+     * @param root the root bucket of the database
+     */
+    public static List<Keyspace> live(Bucket root) throws IOException {
+        Catalog catalog = load(root, 0).catalog();
+        return catalog.keyspaces().stream()
+                .filter(each -> each.equals(catalog.byName(each.name())))
+                .sorted(Comparator.comparing(Keyspace::name))
+                .toList();
+    }
+
+    /**
+     * Gives the catalog to a restored cluster. Keyspaces without a successor become orphans.
+     *
+     * @param homeId the cluster ID of the restored main store
+     * @param members each has a replica of each successor, under its own ID
+     * @param successors the new cluster IDs of the restored keyspaces, by their old ones
+     */
+    public static void restore(
+            Bucket root, long homeId, Set<Long> members, Map<Long, Long> successors)
+            throws IOException {
+        CatalogStore store = load(root, homeId);
+        store.disown();
+        Catalog before = store.catalog();
+        Content content = store.content();
+        for (Keyspace each : before.keyspaces()) {
+            Long successor = successors.get(each.clusterId());
+            if (successor != null) {
+                content.remove(each.clusterId());
+                content.put(each.restoredAs(successor, members));
+            } else if (each.state() == State.CREATING) {
+                // Nobody will end this creation, and it would block a restore under its name.
+                if (each.equals(before.byName(each.name()))) {
+                    content.put(each.with(State.ACTIVE, 0));
+                } else {
+                    content.remove(each.clusterId());
+                }
+            }
+        }
+    }
+
+    private static CatalogStore load(Bucket root, long homeId) throws IOException {
+        ClusterView nobody = new ClusterView(new TreeMap<>(), Set.of(), null, null);
+        CatalogStore store =
+                new CatalogStore(
+                        new Rows(root.bucket(SchemaBucket.CLUSTER.nameBytes())),
+                        homeId,
+                        () -> nobody,
+                        new NoListener());
+        store.load();
+        return store;
+    }
+
+    private record Rows(@Nullable Bucket bucket) implements CatalogRows {
+        @Override
+        public Map<String, ByteString> all() {
+            Map<String, ByteString> rows = new TreeMap<>();
+            if (bucket != null) {
+                Cursor cursor = bucket.cursor();
+                for (boolean has = cursor.first(); has; has = cursor.next()) {
+                    String key = new String(cursor.keyBytes(), UTF_8);
+                    if (key.startsWith(PREFIX) && !cursor.isBucket()) {
+                        rows.put(
+                                key.substring(PREFIX.length()),
+                                ByteString.copyFrom(cursor.value().toArray(ValueLayout.JAVA_BYTE)));
+                    }
+                }
+            }
+            return rows;
+        }
+
+        @Override
+        public void put(String key, ByteString value) {
+            Objects.requireNonNull(bucket).put((PREFIX + key).getBytes(UTF_8), value.toByteArray());
+        }
+
+        @Override
+        public void delete(String key) {
+            Objects.requireNonNull(bucket).delete((PREFIX + key).getBytes(UTF_8));
+        }
+    }
+
+    private record NoListener() implements CatalogStore.Listener {
+        @Override
+        public void keyspaceChanged(long clusterId) {}
+
+        @Override
+        public void clusterChanged() {}
+
+        @Override
+        public void replaced() {}
+
+        @Override
+        public void compared(Change.Wish wish) {}
+    }
+}
