@@ -104,6 +104,7 @@ final class Changes {
             }
             case UNDELETE -> {
                 Keyspace deleted = deleted();
+                requireReplicas(deleted);
                 requireMemory();
                 yield examineAddress(deleted, Address.NONE, deleted.address());
             }
@@ -170,6 +171,45 @@ final class Changes {
                     "the keyspace has reached revision %s, so its clients would not notice a restore to revision %s; use a larger --bump-revision"
                             .formatted(revision, content.revision()));
         }
+    }
+
+    /** An orphan would come back without ever running. */
+    private void requireReplicas(Keyspace deleted) throws RefusedException {
+        if (!deleted.isOrphan()) {
+            return;
+        }
+        String name = deleted.name();
+        throw RefusedException.unmapped(
+                """
+                the main store was restored without the replicas of this keyspace %s, so they cannot run again. \
+                Take its content from a backup, a snapshot, or its folder %s on a member that still has that:
+                  plinth ctl keyspace %s --from SOURCE\
+                """
+                        .formatted(
+                                name,
+                                parts.files().get().directory(deleted).toAbsolutePath(),
+                                catalog.byName(name) != null
+                                        ? "restore " + name
+                                        : "create " + name + flagsOf(deleted)));
+    }
+
+    private static String flagsOf(Keyspace keyspace) {
+        Address address = keyspace.address();
+        StringBuilder flags =
+                new StringBuilder(address.port() == 0 ? "" : " --port " + address.port());
+        address.serverNames().forEach(name -> flags.append(" --server-name ").append(name));
+        // The flag takes a list in CSV, which the shell must not change.
+        address.clientNames()
+                .forEach(name ->
+                        flags.append(" --client-name ")
+                                .append(
+                                        name.matches("[-\\w.:@]+")
+                                                ? name
+                                                : "'\""
+                                                        + name.replace("\"", "\"\"")
+                                                                .replace("'", "'\\''")
+                                                        + "\"'"));
+        return flags + " --quota " + keyspace.quotaBytes();
     }
 
     private void requireMemory() throws RefusedException {

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param id its cluster ID, in hexadecimal
  * @param keptUntil when a deleted keyspace loses its files, in UTC; otherwise null
  * @param isMissing see {@link Keyspace#isMissing}
+ * @param isOrphan see {@link Keyspace#isOrphan}; also for a deleted one
  */
 public record KeyspaceEntry(
         String name,
@@ -21,7 +22,8 @@ public record KeyspaceEntry(
         Address address,
         long quotaBytes,
         @Nullable String keptUntil,
-        boolean isMissing) {
+        boolean isMissing,
+        boolean isOrphan) {
     static KeyspaceEntry of(Keyspace keyspace) {
         return new KeyspaceEntry(
                 keyspace.name(),
@@ -34,7 +36,8 @@ public record KeyspaceEntry(
                                 .truncatedTo(ChronoUnit.SECONDS)
                                 .toString()
                         : null,
-                keyspace.isMissing());
+                keyspace.isMissing(),
+                keyspace.isOrphan());
     }
 
     public boolean isDeleted() {

@@ -129,8 +129,8 @@ record KeyspaceFindings(
                                 TOPIC,
                                 "the catalog does not know the files of these IDs: " + some(stray),
                                 "They are in DATA-DIR/keyspaces/NAME.ID, and nothing deletes them. To use"
-                                        + " them: plinth ctl keyspace create NAME --skip-hash-check --from"
-                                        + " FOLDER/member/snap/db. Then delete the folder."));
+                                        + " them: plinth ctl keyspace create NAME --port PORT --from FOLDER. Check the"
+                                        + " result before you delete the folder."));
             }
         } catch (IOException e) {
             findings.add(

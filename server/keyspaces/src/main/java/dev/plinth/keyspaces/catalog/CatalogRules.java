@@ -351,7 +351,7 @@ final class CatalogRules {
                             + " members that had keyspace "
                             + quoted(keyspace.name())
                             + " are still in the cluster, have a vote in it and are not leaving;"
-                            + " create a new one from its files");
+                            + " create a new one from its files, with plinth ctl keyspace create --from FOLDER");
         }
     }
 

@@ -84,8 +84,8 @@ final class Tender {
             }
         } else if (keyspace.isOrphan()) {
             String reason =
-                    "the main store was restored from a snapshot; restore the keyspace from a snapshot of"
-                            + " its own or from its files, which are left alone, or delete it";
+                    "the main store was restored without it; give plinth ctl keyspace restore --from a backup, a"
+                            + " snapshot of its own or its folder, which is left alone, or delete it";
             retire(reason);
             chores.report(reason);
         } else {

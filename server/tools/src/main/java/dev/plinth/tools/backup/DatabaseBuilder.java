@@ -53,9 +53,14 @@ public final class DatabaseBuilder implements Replay.Receiver, AutoCloseable {
      * @param file must not exist, or be empty
      */
     public DatabaseBuilder(Disk disk, Path file) {
+        this(disk, file, Backend.databaseOptions().withPopulate(false));
+    }
+
+    /** The same with other sizes. */
+    public DatabaseBuilder(Disk disk, Path file, Options options) {
         this.disk = disk;
         this.file = file;
-        this.options = Backend.databaseOptions().withPopulate(false);
+        this.options = options;
     }
 
     @Override

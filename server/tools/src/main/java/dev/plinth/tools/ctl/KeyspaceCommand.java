@@ -59,7 +59,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
                         Flag.text(
                                 "from",
                                 "",
-                                "fill it from this snapshot file, or from the backup at this --backup-url"),
+                                "fill it from this snapshot file or data directory, or from the backup at this --backup-url"),
                         0)
                 .describe(
                         """
@@ -201,7 +201,10 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
                                 "restore <name>",
                                 "Replaces a keyspace's content with a snapshot or an earlier moment",
                                 NAME),
-                        Flag.text("from", "", "a snapshot file, or the members' --backup-url")
+                        Flag.text(
+                                        "from",
+                                        "",
+                                        "a snapshot file, the folder of a stopped replica, or the members' --backup-url")
                                 .required(),
                         1_000_000_000)
                 .describe(
@@ -232,6 +235,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
                 Flag.bool(
                         "skip-hash-check",
                         "accept a file without a checksum, such as the copy of a member's db"),
+                Flag.text("wal-dir", "", "the --wal-dir of the member whose folder --from names"),
                 Flag.number(
                         "bump-revision",
                         bump,

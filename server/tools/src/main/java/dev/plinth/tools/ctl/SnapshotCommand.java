@@ -3,19 +3,24 @@ package dev.plinth.tools.ctl;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.SnapshotRequest;
 import dev.plinth.api.etcdserverpb.SnapshotResponse;
+import dev.plinth.tools.backup.LeftOut;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.keyspace.AllStoresSaver;
+import dev.plinth.tools.keyspace.Invocation;
 import dev.plinth.tools.text.SnapshotFile;
 import dev.plinth.tools.text.WorkProgress;
+import dev.plinth.walio.io.LinuxDisk;
 import io.grpc.Deadline;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
@@ -35,6 +40,10 @@ record SnapshotCommand(CtlContext context) {
                         new Command(
                                         "save <filename>",
                                         "Stores an etcd node backend snapshot to a given file")
+                                .flags(
+                                        Flag.bool(
+                                                "all-stores",
+                                                "save the main store and all keyspaces in one zip file (not a flag of etcdctl)"))
                                 .does(this::save),
                         moved("status"),
                         moved(
@@ -81,9 +90,14 @@ record SnapshotCommand(CtlContext context) {
                     }
                     // The default timeout of a call is too short for a large database.
                     boolean isLimited = flags.isSet("command-timeout");
+                    Deadline deadline = isLimited ? session.deadline() : null;
                     String version;
                     try {
-                        version = save(session, name, isLimited ? session.deadline() : null);
+                        if (flags.isOn("all-stores")) {
+                            saveAll(flags, session, name, deadline);
+                            return;
+                        }
+                        version = save(session, name, deadline);
                     } catch (CallFailure e) {
                         throw interrupted(e.text());
                     } catch (IOException e) {
@@ -93,7 +107,31 @@ record SnapshotCommand(CtlContext context) {
                     if (!version.isEmpty()) {
                         session.console().println("Server version " + version);
                     }
+                    LeftOut.warn(
+                            session.console(),
+                            new LinuxDisk(),
+                            context.directory().resolve(name),
+                            "Add --all-stores to save them too");
                 });
+    }
+
+    private void saveAll(
+            ParsedFlags flags, CtlSession session, String name, @Nullable Deadline deadline)
+            throws CallFailure, IOException, ToolFailure {
+        Invocation run =
+                new Invocation(
+                        flags,
+                        session.console(),
+                        session.client().settings(),
+                        context.environment(),
+                        context.directory(),
+                        "");
+        List<String> failed =
+                new AllStoresSaver(run).save(name, out -> receive(session, out, deadline));
+        session.console().println("Snapshot saved at " + name);
+        if (!failed.isEmpty()) {
+            throw ToolFailure.error("the file lacks these keyspaces: " + String.join(", ", failed));
+        }
     }
 
     /** etcdctl ends with this exit code when a snapshot fails. */
@@ -105,32 +143,33 @@ record SnapshotCommand(CtlContext context) {
     private String save(CtlSession session, String name, @Nullable Deadline deadline)
             throws CallFailure, IOException {
         try (SnapshotFile file = new SnapshotFile(context.directory(), name)) {
-            String version = receive(session, file.channel(), deadline);
-            long bytes = file.channel().size();
-            if (bytes % PAGE_GRAIN_BYTES != CHECKSUM_BYTES) {
-                throw new IOException("sha256 checksum not found [bytes: " + bytes + "]");
-            }
+            String version = receive(session, Channels.newOutputStream(file.channel()), deadline);
             file.finish();
             return version;
         }
     }
 
     /** Writes the server's response to the file. Returns the version as {@code save} does. */
-    private static String receive(CtlSession session, FileChannel file, @Nullable Deadline deadline)
+    private static String receive(
+            CtlSession session, OutputStream file, @Nullable Deadline deadline)
             throws CallFailure, IOException {
         AtomicReference<String> version = new AtomicReference<>("");
+        AtomicLong bytes = new AtomicLong();
         try (WorkProgress progress = WorkProgress.ofBytes(session.console(), "snapshot")) {
             EtcdClient.Reader<SnapshotResponse, IOException> writer =
                     part -> {
-                        part.getBlob().writeTo(Channels.newOutputStream(file));
-                        progress.update(
-                                file.position(), file.position() + part.getRemainingBytes());
+                        part.getBlob().writeTo(file);
+                        long done = bytes.addAndGet(part.getBlob().size());
+                        progress.update(done, done + part.getRemainingBytes());
                         if (!part.getVersion().isEmpty()) {
                             version.set(part.getVersion());
                         }
                     };
             SnapshotRequest request = SnapshotRequest.getDefaultInstance();
             session.client().stream(MaintenanceGrpc.getSnapshotMethod(), request, deadline, writer);
+        }
+        if (bytes.get() % PAGE_GRAIN_BYTES != CHECKSUM_BYTES) {
+            throw new IOException("sha256 checksum not found [bytes: " + bytes + "]");
         }
         return version.get();
     }

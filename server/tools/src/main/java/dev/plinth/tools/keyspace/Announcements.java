@@ -74,7 +74,12 @@ record Announcements(Console console, Layout layout) {
                     "The main store now admits only listed names. List those of its other clients with plinth ctl keyspace update main.");
         }
         lines.addAll(outcome.gains());
-        if (former != null) {
+        if (former != null && former.isOrphan()) {
+            // It has never run in this cluster, so undelete would refuse it.
+            lines.add(
+                    "A member that has files of it from before the main store's restore keeps them until %s, in %s."
+                            .formatted(former.keptUntil(), outcome.formerFiles()));
+        } else if (former != null) {
             lines.add(
                     "Each member keeps the %sfiles until %s; on this one they are in %s."
                             .formatted(

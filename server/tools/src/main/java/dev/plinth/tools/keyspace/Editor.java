@@ -39,6 +39,7 @@ final class Editor {
                     "history",
                     "key-file",
                     "skip-hash-check",
+                    "wal-dir",
                     "bump-revision");
 
     private final Invocation run;
@@ -323,8 +324,11 @@ final class Editor {
                         "no replica tells the keyspace's revision. If its clients have seen a higher one"
                                 + " than the new one, restore again with a larger --bump-revision");
             }
-            if (flags.isGiven("to-time")) {
-                new FreshBackup(run, members).request(survey, id);
+            FreshBackup backup = new FreshBackup(run, members);
+            if (flags.isGiven("to-time") && !backup.request(survey, id)) {
+                snapshot.distrustEndOfBackup();
+            } else if (snapshot.isNewestOfBackup()) {
+                backup.awaitFirstCopy(survey, id);
             }
             Outcome outcome =
                     new Proposal(run, members, first)

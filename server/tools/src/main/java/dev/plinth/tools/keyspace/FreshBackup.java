@@ -21,21 +21,45 @@ record FreshBackup(Invocation run, Members members) {
     private static final long WAIT_SECONDS = 10;
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** A failure is only a warning: the keyspace may be broken, and its backup good enough. */
-    void request(Members.Survey<MemberReport> survey, String id) {
+    /**
+     * A failure is only a warning: the keyspace may be broken, and its backup good enough.
+     *
+     * @return false if the keyspace runs, but its backup has failed to reach the present
+     */
+    boolean request(Members.Survey<MemberReport> survey, String id) {
+        return request(survey, id, /* isOnlyIfNew= */ false);
+    }
+
+    /**
+     * A keyspace that has just been restored has no newest state until its first copy is stored.
+     */
+    void awaitFirstCopy(Members.Survey<MemberReport> survey, String id) {
+        var _ = request(survey, id, /* isOnlyIfNew= */ true);
+    }
+
+    private boolean request(Members.Survey<MemberReport> survey, String id, boolean isOnlyIfNew) {
         for (Members.Response<MemberReport> response : survey.responses().values()) {
             if (response.document().replicas().stream()
                     .anyMatch(replica ->
                             replica.keyspaceId().equals(id)
                                     && replica.role() == ReplicaReport.Role.LEADER)) {
                 try {
-                    await(response.endpoint());
+                    if (!isOnlyIfNew || isNew(response.endpoint())) {
+                        await(response.endpoint());
+                    }
+                    return true;
                 } catch (CallFailure e) {
                     run.warn("cannot back up its present state first: " + Layout.safe(e.text()));
+                    return false;
                 }
-                return;
             }
         }
+        return true;
+    }
+
+    private boolean isNew(String leader) throws CallFailure {
+        BackupStatus status = ask(leader, InsightCalls.BACKUP_STATUS).status();
+        return status != null && status.copyTime().isEmpty() && status.problems().isEmpty();
     }
 
     private void await(String leader) throws CallFailure {

@@ -19,13 +19,33 @@ import java.util.stream.Collectors;
  * One run of {@code plinth ctl keyspace}.
  *
  * @param directory base of relative paths
+ * @param name the keyspace that the command is about; empty if there is none
  */
 public record Invocation(
         ParsedFlags flags,
         Console console,
         ClientSettings settings,
         Map<String, String> environment,
-        Path directory) {
+        Path directory,
+        String name) {
+
+    /** For a command whose first argument, if it has one, names a keyspace. */
+    public Invocation(
+            ParsedFlags flags,
+            Console console,
+            ClientSettings settings,
+            Map<String, String> environment,
+            Path directory) {
+        this(
+                flags,
+                console,
+                settings,
+                environment,
+                directory,
+                flags.arguments().isEmpty()
+                        ? ""
+                        : Questions.keyspaceName(flags.arguments().getFirst()));
+    }
 
     /** Runs the subcommand that the flags belong to. */
     public void run() throws ToolFailure, CommandFailure {
@@ -57,11 +77,9 @@ public record Invocation(
         return text.lines().map(Layout::safe).collect(Collectors.joining("\n"));
     }
 
-    /** The keyspace that the command names; empty if there is none. */
-    String name() {
-        return flags.arguments().isEmpty()
-                ? ""
-                : Questions.keyspaceName(flags.arguments().getFirst());
+    /** The same run, at its step for one keyspace. */
+    Invocation about(String keyspace) {
+        return new Invocation(flags, console, settings, environment, directory, keyspace);
     }
 
     void warn(String text) {

@@ -11,6 +11,7 @@ import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.insight.Layout;
 import dev.plinth.tools.text.SnapshotFile;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.channels.Channels;
 import java.util.Comparator;
 
@@ -25,9 +26,8 @@ record SnapshotSaver(Invocation run, Members members, Layout layout) {
         }
         String file = run.flags().arguments().getLast();
         long bytes;
-        try (SnapshotFile out = new SnapshotFile(run.directory(), file);
-                SnapshotTransfer transfer = new SnapshotTransfer(run, members, source(name))) {
-            bytes = transfer.download(Channels.newOutputStream(out.channel()));
+        try (SnapshotFile out = new SnapshotFile(run.directory(), file)) {
+            bytes = writeTo(Channels.newOutputStream(out.channel()));
             out.finish();
         }
         run.console()
@@ -36,6 +36,13 @@ record SnapshotSaver(Invocation run, Members members, Layout layout) {
                                 ? Layout.json(new Saved(name, file, bytes))
                                 : "Saved keyspace %s at %s (%s)"
                                         .formatted(name, file, Amounts.bytes((double) bytes)));
+    }
+
+    /** Writes the snapshot to a stream, and returns its size. */
+    long writeTo(OutputStream out) throws CallFailure, RefusedException, IOException {
+        try (SnapshotTransfer transfer = new SnapshotTransfer(run, members, source(run.name()))) {
+            return transfer.download(out);
+        }
     }
 
     /** An endpoint whose replica has all acknowledged writes, or else the one that has the most. */

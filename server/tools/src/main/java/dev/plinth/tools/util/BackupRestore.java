@@ -1,10 +1,19 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.keyspaces.replica.StoppedReplicas;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.restore.HistoryChoice;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.Membership;
+import dev.plinth.tools.backup.BackupKeyspaces;
 import dev.plinth.tools.backup.DatabaseBuilder;
+import dev.plinth.tools.backup.KeyspaceSource;
+import dev.plinth.tools.backup.LeftOut;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
@@ -13,7 +22,7 @@ import dev.plinth.tools.cli.ToolFailure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Locale;
+import java.util.List;
 
 /** {@code backup restore}: makes a data directory or a snapshot file from a backup. */
 record BackupRestore(UtilContext context) {
@@ -21,24 +30,29 @@ record BackupRestore(UtilContext context) {
         return new Command("restore", "Makes a data directory or a snapshot file from the backup")
                 .describe(
                         """
-                        Makes the data directory of a member of a new cluster, like snapshot restore. Without
-                        --to-revision or --to-time, it takes the newest state. Give all members of a cluster the
-                        same revision and history, or restore them from one file that --output has written.\
+                        Makes the data directory of a member of a new cluster, with the main store and all
+                        keyspaces. Without --to-revision or --to-time, it takes the newest state. Give all members
+                        the same flags, apart from their own names and URLs, before you start any of them.
+
+                        After an interruption, repeat the command; it keeps the keyspaces that are complete. If the
+                        backup lacks a keyspace, the command names it, restores the rest, and exits with 1.\
                         """)
                 .arguments(ArgumentCount.exactly(0))
                 .flags(SnapshotRestore.FLAGS.toArray(Flag[]::new))
-                .flags(Flag.text("output", "", "write this snapshot file instead of a directory"));
+                .flags(
+                        Flag.text(
+                                "output",
+                                "",
+                                "write this snapshot file of one store instead of a directory"));
     }
 
     void run(BackupSource source, ParsedFlags flags) throws IOException, ToolFailure {
         if (flags.text("output").isEmpty()) {
-            long[] revision = new long[1];
             new SnapshotRestore(context)
                     .restore(
                             flags,
                             flags.text("from"),
-                            database -> revision[0] = build(source, database));
-            warnOfSmallBump(source, revision[0], flags.number("bump-revision"));
+                            database -> writeMain(source, flags, database));
             return;
         }
         for (Flag flag : SnapshotRestore.FLAGS) {
@@ -49,35 +63,62 @@ record BackupRestore(UtilContext context) {
                                 + " has no effect on --output; give it to snapshot restore");
             }
         }
-        writeSnapshot(source, context.path(flags.text("output")).toAbsolutePath());
+        Path output = context.path(flags.text("output")).toAbsolutePath();
+        writeSnapshot(source, output);
+        LeftOut.warn(
+                context.console(),
+                context.disk(),
+                output,
+                "Without --output, this command restores all stores; --from URL/keyspaces/NAME gives the file of one");
+    }
+
+    private SnapshotRestore.Written writeMain(BackupSource source, ParsedFlags flags, Path database)
+            throws IOException, ToolFailure {
+        Moment reached = build(source, database);
+        if (source.isNewest()) {
+            requireNotLate(source, RestoredCluster.of(flags), database);
+        }
+        return new SnapshotRestore.Written(
+                new KeyspaceSource.State(
+                        BackupKeyspaces.describe(reached),
+                        reached.revision(),
+                        source.choice().highestRevision()),
+                source.keyspaces(context.disk(), reached));
     }
 
     /**
-     * An earlier restore may have bumped the revision too. The bump is not raised here, because all
-     * members must get the same one, also if the others already run and add to the backup.
+     * Members that were restored first may already run, and add to the backup. The newest state is
+     * then not the one that they have begun with. It shows this member as one that has never
+     * started.
      */
-    private static void warnOfSmallBump(BackupSource source, long revision, long bump)
-            throws IOException {
-        long highest = source.choice().highestRevision();
-        if (bump > 0 && highest - revision >= bump) {
-            source.warn(
-                    String.format(
-                            Locale.ROOT,
-                            "the cluster would start at revision %d, but clients have already seen %d, and would"
-                                    + " miss changes. Delete the data directory, and restore all members"
-                                    + " with --bump-revision %d",
-                            revision + bump,
-                            highest,
-                            Math.ceilDiv(highest - revision, bump) * bump + bump));
+    private void requireNotLate(BackupSource source, RestoredCluster cluster, Path database)
+            throws IOException, ToolFailure {
+        List<HistoryChoice.Extent> histories = source.choice().named("");
+        ClusterMember self;
+        try (Backend backend =
+                Backend.open(
+                        Database.open(context.disk(), database, StoppedReplicas.DATABASE),
+                        BackendOptions.DEFAULT)) {
+            self = Membership.read(backend).members().get(cluster.memberId());
+        }
+        if (histories.size() > 1 && self != null && self.clientUrls().isEmpty()) {
+            throw ToolFailure.error(
+                    """
+                    the newest state is that of a cluster that was restored and started without this member, which must begin with the same state as the others.
+                    If they run, add the --history that their restores have printed, probably --history %s, and their --to-time or --to-revision if they had one.
+                    If they are lost too, restore all members with --history %s\
+                    """
+                            .formatted(
+                                    histories.get(histories.size() - 2).name(),
+                                    histories.getLast().name()));
         }
     }
 
-    /** Returns the revision. */
-    long build(BackupSource source, Path database) throws IOException, ToolFailure {
+    Moment build(BackupSource source, Path database) throws IOException, ToolFailure {
         try (DatabaseBuilder builder = new DatabaseBuilder(context.disk(), database)) {
             Moment reached = source.replay(builder);
             builder.finish(reached);
-            return reached.revision();
+            return reached;
         }
     }
 

@@ -13,6 +13,9 @@ import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.backup.restore.Goal;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.tools.backup.BackupKeyspaces;
+import dev.plinth.tools.backup.KeyspaceSource;
+import dev.plinth.tools.backup.ProgressLines;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
@@ -20,11 +23,13 @@ import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.TimeText;
 import dev.plinth.tools.text.WorkProgress;
 import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** The backup that a command's flags name, opened for reading. It also shows the progress. */
@@ -54,17 +59,29 @@ final class BackupSource implements Replay.Observer {
     private final Console console;
     private final Clock clock;
     private final ParsedFlags flags;
+    private final Target target;
+    private final Function<Target, Archive> archives;
     private final Archive archive;
     private final WorkProgress progress;
+    private final ProgressLines lines;
     private @Nullable HistoryChoice choice;
+    private @Nullable Goal goal;
+    private boolean mayBeIdle;
 
     private BackupSource(
-            UtilContext context, ParsedFlags flags, Archive archive, WorkProgress progress) {
+            UtilContext context,
+            ParsedFlags flags,
+            Target target,
+            Function<Target, Archive> archives,
+            WorkProgress progress) {
         this.console = context.console();
         this.clock = context.clock();
         this.flags = flags;
-        this.archive = archive;
+        this.target = target;
+        this.archives = archives;
+        this.archive = archives.apply(target);
         this.progress = progress;
+        this.lines = new ProgressLines(console, clock, "the backup");
     }
 
     /** Opens the backup for the duration of some work. */
@@ -93,8 +110,15 @@ final class BackupSource implements Replay.Observer {
                 KeyFile keys =
                         keyFile.isEmpty() ? null : KeyFile.read(context.path(keyFile), libraries);
                 blamed = "";
-                Archive archive = new Archive(target, libraries, keys);
-                work.run(new BackupSource(context, flags, archive, progress));
+                BackupSource source =
+                        new BackupSource(
+                                context,
+                                flags,
+                                target,
+                                folder -> new Archive(folder, libraries, keys),
+                                progress);
+                source.mayBeIdle = PreparedSnapshot.isOfKeyspace(url);
+                work.run(source);
             }
         } catch (IOException | DatabaseException | StoreCorruptedException e) {
             throw failure(blamed, e);
@@ -119,17 +143,63 @@ final class BackupSource implements Replay.Observer {
         return choice;
     }
 
+    /** Refuses a time after the end of a keyspace's backup, which may have missed changes. */
+    void distrustEnd() {
+        mayBeIdle = false;
+    }
+
     /** Replays the backup up to the moment that the flags choose, and says which one that is. */
     Moment replay(Replay.Receiver receiver) throws IOException, ToolFailure {
-        Goal goal = goal();
-        HistoryChoice.Extent chosen = choice().choose(flags.text("history"), goal, this::warn);
-        Moment reached = new Replay(archive, chosen.history(), goal, receiver, this).run();
+        Goal wanted = goal();
+        boolean acceptsEnd = mayBeIdle && wanted.millis() <= clock.wallMillis();
+        if (acceptsEnd) {
+            choice().allowIdleEnd();
+        }
+        HistoryChoice.Extent chosen = choice().choose(flags.text("history"), wanted, this::warn);
+        Moment reached = new Replay(archive, chosen.history(), wanted, receiver, this).run();
         endProgress();
+        if (acceptsEnd && chosen.last().millis() < wanted.millis()) {
+            warn(
+                    "the keyspace's backup ends before "
+                            + wanted
+                            + ". Nothing is missing if it was idle from then on");
+        }
         console.error("using " + reached + " of history " + chosen.name());
         return reached;
     }
 
+    /** Whether no flag chooses a history or a moment. */
+    boolean isNewest() throws ToolFailure {
+        return goal().equals(Goal.NEWEST) && flags.text("history").isEmpty();
+    }
+
+    /** The keyspaces that belong to a state of the main store. A revision stands for its time. */
+    KeyspaceSource keyspaces(Disk disk, Moment reached) throws ToolFailure {
+        Goal wanted = goal().revision() == Goal.ANY ? goal() : new Goal(Goal.ANY, reached.millis());
+        String keyFile = flags.text("key-file");
+        return new BackupKeyspaces(
+                disk,
+                clock,
+                console,
+                target,
+                archives,
+                wanted,
+                isNewest() ? reached : null,
+                // The rest of an S3 URL may have secrets.
+                flags.text("from").replaceFirst("(?s)\\?.*", "?...")
+                        + (keyFile.isEmpty() ? "" : " --key-file " + keyFile)
+                        + " [--to-revision REVISION] [--history HISTORY]");
+    }
+
+    /** A time such as "5m ago" must not move between two stores. */
     private Goal goal() throws ToolFailure {
+        if (goal == null) {
+            goal = readGoal();
+        }
+        return goal;
+    }
+
+    private Goal readGoal() throws ToolFailure {
         if (flags.isGiven("to-revision") && flags.isGiven("to-time")) {
             throw ToolFailure.arguments("give either --to-revision or --to-time");
         }
@@ -161,6 +231,9 @@ final class BackupSource implements Replay.Observer {
     @Override
     public void progress(long done, long total) {
         progress.update(done, total);
+        if (!console.isErrorTerminal()) {
+            lines.update(done, total);
+        }
     }
 
     @Override

@@ -1,32 +1,28 @@
 package dev.plinth.tools.util;
 
-import dev.plinth.mvcc.backend.MetaKeys;
-import dev.plinth.mvcc.backend.SchemaBucket;
-import dev.plinth.mvcc.codec.RevisionKey;
-import dev.plinth.pagestore.Bucket;
-import dev.plinth.pagestore.Cursor;
-import dev.plinth.pagestore.Database;
-import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
-import dev.plinth.pagestore.options.Options;
+import dev.plinth.tools.backup.LogReplay;
+import dev.plinth.tools.backup.RevisionBump;
+import dev.plinth.tools.backup.SnapshotArchive;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The snapshot file that a keyspace is made from: the file or the moment of the backup that {@code
- * --from} names. Unless it can be used as it is, it is built in a temporary folder.
+ * The snapshot file that a keyspace is made from: the file, the data directory or the moment of the
+ * backup that {@code --from} names. Unless it can be used as it is, it is built in a temporary
+ * folder.
  */
 public final class PreparedSnapshot implements AutoCloseable {
     private static final Pattern URL = Pattern.compile("(?is)([a-z][a-z0-9]*://[^?]*?)/*(\\?.*)?");
@@ -41,6 +37,7 @@ public final class PreparedSnapshot implements AutoCloseable {
     private @Nullable Path scratch;
     private long seenRevision;
     private long revision;
+    private boolean trustsEnd = true;
 
     /** Checks the flags, and that a file exists. It reads nothing yet. */
     public PreparedSnapshot(
@@ -58,9 +55,9 @@ public final class PreparedSnapshot implements AutoCloseable {
                     "--from needs a snapshot file, or a backup as file:///DIRECTORY or s3://BUCKET/PREFIX");
         }
         Path file = context.requireFile(from);
-        if (Files.isDirectory(file)) {
+        if (Files.isDirectory(file) && !StoppedStore.isDataDirectory(file)) {
             throw ToolFailure.error(
-                    "%s is a directory; --from needs a snapshot file, or file://%s if it holds a backup"
+                    "%s is a directory without member/snap/db; --from needs a snapshot file, a data directory, or file://%s if it holds a backup"
                             .formatted(from, file.toAbsolutePath().normalize()));
         }
         for (String flag : BACKUP_FLAGS) {
@@ -71,10 +68,27 @@ public final class PreparedSnapshot implements AutoCloseable {
         }
     }
 
+    /** Whether the source is the newest state of a backup. */
+    public boolean isNewestOfBackup() {
+        return URL.matcher(from).matches()
+                && Stream.of("to-time", "to-revision", "history").noneMatch(flags::isGiven);
+    }
+
+    /** The keyspace's backup fails, so a time after its end does not mean that it was idle. */
+    public void distrustEndOfBackup() {
+        trustsEnd = false;
+    }
+
+    /** Whether a URL names the backup of a keyspace. */
+    static boolean isOfKeyspace(String url) {
+        var parts = URL.matcher(url);
+        return parts.matches() && OF_KEYSPACE.matcher(parts.group(1)).matches();
+    }
+
     /** Where a keyspace's backup is. A URL that names a keyspace already stays as it is. */
     static String backupOf(String keyspace, String url) {
         var parts = URL.matcher(url);
-        if (!parts.matches() || OF_KEYSPACE.matcher(parts.group(1)).matches()) {
+        if (!parts.matches() || isOfKeyspace(url)) {
             return url;
         }
         return parts.group(1)
@@ -121,15 +135,10 @@ public final class PreparedSnapshot implements AutoCloseable {
                         url.replaceFirst("(?s)/*(\\?.*)?$", "").endsWith("/keyspaces/" + keyspace);
                 replay(url, isOwn ? id : "", database);
             } else {
-                copy(database, skipsCheck);
-                CopiedChecksums.require(context.disk(), context.path(from), database);
+                copy(keyspace, database, skipsCheck);
             }
             if (bump > 0) {
-                try (Database opened =
-                        Database.open(
-                                context.disk(), database, Options.etcd().withPopulate(false))) {
-                    opened.update(change -> bump(change, bump));
-                }
+                revision = RevisionBump.apply(context.disk(), database, seenRevision, bump);
             }
             new BackupRestore(context).seal(database);
             return database;
@@ -140,15 +149,85 @@ public final class PreparedSnapshot implements AutoCloseable {
         }
     }
 
-    private void copy(Path database, boolean skipsCheck) throws ToolFailure {
+    private void copy(String keyspace, Path database, boolean skipsCheck)
+            throws IOException, ToolFailure {
+        Path source = context.path(from);
+        if (Files.isDirectory(source)) {
+            try {
+                copyWithLog(source, database);
+            } catch (IOException e) {
+                throw ToolFailure.error(
+                        "cannot use %s: %s. Its member/snap/db alone can be used with --skip-hash-check, but may lack the writes of the last seconds"
+                                .formatted(from, e.getMessage()));
+            }
+            return;
+        }
+        try (SnapshotArchive archive = SnapshotArchive.open(source)) {
+            if (archive != null) {
+                SnapshotArchive.Saved saved = archive.keyspace(keyspace);
+                if (saved == null) {
+                    throw ToolFailure.error(
+                            "%s has no keyspace %s; to use another one's snapshot, unpack it with unzip"
+                                    .formatted(from, keyspace));
+                }
+                SnapshotCopy.copy(archive, saved.entry(), database, skipsCheck, context.console());
+                return;
+            }
+        }
+        if (!skipsCheck || !tryLogBeside(source, database)) {
+            copySnapshot(source, database, skipsCheck);
+        }
+    }
+
+    /**
+     * Returns whether it has copied a database file together with its log. Warns if one is missed.
+     */
+    private boolean tryLogBeside(Path file, Path database) throws IOException, ToolFailure {
+        Path directory = StoppedStore.directoryOf(file);
+        String reason = "give --from its data directory instead";
+        if (directory != null) {
+            try {
+                copyWithLog(directory, database);
+                return true;
+            } catch (IOException e) {
+                Files.deleteIfExists(database);
+                reason = String.valueOf(e.getMessage());
+            }
+        }
+        if (!SnapshotCopy.isPlain(file)) {
+            context.console()
+                    .error(
+                            "Warning: without its log, a member's database may lack the writes of the last seconds: "
+                                    + reason);
+        }
+        return false;
+    }
+
+    private void copyWithLog(Path directory, Path database) throws IOException, ToolFailure {
+        Path walDir = flags.isGiven("wal-dir") ? context.requireFile(flags.text("wal-dir")) : null;
+        LogReplay.Result result = StoppedStore.of(context, directory, walDir).copyTo(database);
+        context.console()
+                .error(
+                        String.format(
+                                Locale.ROOT,
+                                "using %s at revision %d, with %d entries that only its log has. Another member's"
+                                        + " files may be newer; plinth util recover compares such folders",
+                                directory,
+                                result.revision(),
+                                result.entries()));
+    }
+
+    private void copySnapshot(Path file, Path database, boolean skipsCheck)
+            throws IOException, ToolFailure {
         try {
-            SnapshotCopy.copy(context.path(from), database, skipsCheck, context.console());
+            SnapshotCopy.copy(file, database, skipsCheck, context.console());
         } catch (SnapshotCopy.MissingHashException _) {
             throw ToolFailure.error(
                     from
                             + " does not end with a checksum: it is incomplete, or no snapshot. For a"
-                            + " database file from a data directory, add --skip-hash-check");
+                            + " member's database, give its data directory, or add --skip-hash-check");
         }
+        CopiedChecksums.require(context.disk(), file, database);
     }
 
     private void replay(String url, String id, Path database) throws ToolFailure {
@@ -162,25 +241,12 @@ public final class PreparedSnapshot implements AutoCloseable {
                     if (flags.text("history").isEmpty()) {
                         source.choice().keepKeyspace(id);
                     }
+                    if (!trustsEnd) {
+                        source.distrustEnd();
+                    }
                     var _ = new BackupRestore(context).build(source, database);
                     seenRevision = Math.max(seenRevision, source.choice().highestRevision());
                 });
-    }
-
-    private void bump(WriteTransaction change, long bump) {
-        Bucket keys = change.createBucketIfMissing(SchemaBucket.KEY.nameBytes());
-        Bucket meta = change.createBucketIfMissing(SchemaBucket.META.nameBytes());
-        Cursor cursor = keys.cursor();
-        long latest = cursor.last() ? RevisionKey.mainOf(cursor.keyBytes()) : 1;
-        // A compaction may have removed the last revisions.
-        MemorySegment compacted = meta.get(MetaKeys.scheduledCompactRevision());
-        if (compacted != null) {
-            latest = Math.max(latest, RevisionKey.main(compacted, 0));
-        }
-        revision = Math.addExact(Math.max(latest, seenRevision), bump);
-        byte[] key = RevisionKey.encode(revision, 0, false);
-        keys.put(key, new byte[0]);
-        meta.put(MetaKeys.scheduledCompactRevision(), key);
     }
 
     /** The revision after the bump; 0 without one. */

@@ -18,7 +18,10 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** {@code recover}: advises a person whose cluster has lost its quorum. It changes no file. */
+/**
+ * {@code recover}: advises a person whose cluster has lost its quorum. It changes no file unless a
+ * flag asks for that.
+ */
 record RecoverCommand(UtilContext context) {
     Command command() {
         return new Command(
@@ -26,12 +29,15 @@ record RecoverCommand(UtilContext context) {
                         "Compares the directories of stopped members, and prints how to get a cluster that has lost its quorum back")
                 .describe(
                         """
-                        Give the data directories, or copies of them, of all members that are left. The command says which is the newest and what may be lost, and prints the steps. It changes nothing.
+                        Give the data directories, or copies of them, of all members that are left. The command says which is the newest and what may be lost, and prints the steps. It does the same for each keyspace, and also compares folders of one keyspace. It changes nothing without --collect-keyspaces.
                         """)
                 .flags(
                         Flag.repeated(
                                 "wal-dir",
-                                "Path to the WAL directory if it is outside the data directory; once for each data directory, in the same order"))
+                                "Path to the WAL directory if it is outside the data directory; once for each data directory, in the same order"),
+                        Flag.bool(
+                                "collect-keyspaces",
+                                "Put the newest replica of each keyspace into the newest directory; only when a step says so"))
                 .arguments(ArgumentCount.atLeast(1))
                 .does(this::run);
     }
@@ -62,14 +68,46 @@ record RecoverCommand(UtilContext context) {
         }
         if (survivors.isEmpty()) {
             throw ToolFailure.error(
-                    "no directory can be used; restore a backup. An intact member/snap/db serves as one: plinth util snapshot restore --skip-hash-check");
+                    "no directory can be used; restore a backup. Without one, plinth util snapshot restore --skip-hash-check"
+                            + " takes an intact member/snap/db, which lacks the writes of the last seconds. Then"
+                            + " plinth ctl keyspace restore --from takes each folder in keyspaces, so keep them");
         }
         requireOneCluster(survivors);
-        boolean hasKeyspaces = false;
-        for (String dir : dirs) {
-            hasKeyspaces |= Files.isDirectory(context.requireFile(dir).resolve("keyspaces"));
+        try {
+            advise(survivors, dirs, walDirs, flags.isOn("collect-keyspaces"));
+        } catch (IOException | DatabaseException e) {
+            throw ToolFailure.of(e);
         }
-        context.console().print(RecoveryAdvice.of(survivors, hasKeyspaces));
+    }
+
+    private void advise(
+            List<Survivor> survivors, List<String> dirs, List<String> walDirs, boolean collects)
+            throws IOException, ToolFailure {
+        Path first = context.path(survivors.getFirst().dataDir());
+        if (!collects && StoppedStore.isReplica(context, first)) {
+            context.console().print(RecoveryAdvice.ofReplicas(survivors));
+            return;
+        }
+        KeyspaceSurvivors keyspaces = new KeyspaceSurvivors(context);
+        List<String> words = new ArrayList<>(dirs);
+        for (int i = 0; i < dirs.size(); i++) {
+            keyspaces.add(dirs.get(i), walDirs.isEmpty() ? null : walDirs.get(i));
+        }
+        walDirs.forEach(walDir -> words.addAll(List.of("--wal-dir", walDir)));
+        if (!collects) {
+            context.console().print(RecoveryAdvice.of(survivors, keyspaces.groups(), words));
+            return;
+        }
+        Survivor chosen = RecoveryAdvice.toForce(survivors);
+        if (chosen == null) {
+            throw ToolFailure.error(
+                    "these directories have a quorum, so nothing is collected; run the command without --collect-keyspaces");
+        }
+        keyspaces.collectInto(chosen);
+        context.console()
+                .println(
+                        "%s has the newest replica of each keyspace. Go on with --force-new-cluster."
+                                .formatted(SafeText.of(chosen.dataDir())));
     }
 
     /**
@@ -80,7 +118,9 @@ record RecoverCommand(UtilContext context) {
             throws IOException, ToolFailure {
         Path data = context.requireFile(dir);
         Path file = DatabaseCommands.database(data);
-        Path folder = walDir == null ? data.resolve("member/wal") : context.requireFile(walDir);
+        Path folder =
+                StoppedStore.of(context, data, walDir == null ? null : context.requireFile(walDir))
+                        .log();
         if (!Files.isReadable(file)) {
             throw ToolFailure.error(
                     "%s is not the data directory of a member, or belongs to another user: cannot read %s"

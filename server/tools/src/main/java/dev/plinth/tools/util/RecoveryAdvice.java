@@ -3,13 +3,16 @@ package dev.plinth.tools.util;
 import dev.plinth.server.shared.observe.SafeText;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.tools.backup.LeftOut;
 import dev.plinth.tools.print.Table;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Says which of a cluster's surviving directories is the newest, what may be lost, and what to do.
@@ -19,11 +22,14 @@ import java.util.stream.Collectors;
  * last term, and then the longest, has every committed entry that any of the others has.
  */
 final class RecoveryAdvice {
-    private static final Comparator<Survivor> OLDEST_FIRST =
+    static final Comparator<Survivor> OLDEST_FIRST =
             Comparator.comparingLong(Survivor::lastTerm)
                     .thenComparingLong(Survivor::lastIndex)
                     .thenComparing(each -> !each.hasLostLog())
                     .thenComparingLong(Survivor::commitIndex);
+
+    private static final String NO_REPLICA =
+            "No intact replica is left of %s. Afterwards, use plinth ctl keyspace restore with a backup.";
 
     private final List<Survivor> survivors;
     private final Survivor newest;
@@ -58,21 +64,47 @@ final class RecoveryAdvice {
                         .toList();
     }
 
-    /** The advice for at least one directory, all of the same cluster. */
-    static String of(List<Survivor> survivors, boolean hasKeyspaces) {
+    /**
+     * The advice for at least one directory, all of the same cluster.
+     *
+     * @param words those that name the directories on the command line
+     */
+    static String of(
+            List<Survivor> survivors, List<KeyspaceSurvivors.Group> keyspaces, List<String> words) {
         RecoveryAdvice advice = new RecoveryAdvice(survivors);
         advice.compare();
-        if (advice.voters.size() - advice.missing.size() >= advice.majority()) {
-            advice.restart();
+        if (advice.hasQuorum()) {
+            advice.restart(keyspaces);
         } else {
             advice.loss();
-            if (hasKeyspaces) {
-                advice.lossInKeyspaces();
-            }
-            advice.force();
+            advice.force(advice.lossInKeyspaces(keyspaces) ? words : List.of());
         }
         advice.explainPlaceholders();
         return advice.text.toString();
+    }
+
+    /** The advice for folders of one keyspace, on which no member can be started. */
+    static String ofReplicas(List<Survivor> replicas) {
+        RecoveryAdvice advice = new RecoveryAdvice(replicas);
+        advice.compare();
+        advice.line(
+                "These are replicas of a keyspace. Restore it from the newest, or create another one:");
+        String walDir = advice.newest.walDir();
+        advice.command(
+                "plinth ctl keyspace restore NAME --from "
+                        + quoted(advice.newest.dataDir())
+                        + (walDir == null ? "" : " --wal-dir " + quoted(walDir)));
+        return advice.text.toString();
+    }
+
+    /** The directory that goes on alone; null if they have a quorum. */
+    static @Nullable Survivor toForce(List<Survivor> survivors) {
+        RecoveryAdvice advice = new RecoveryAdvice(survivors);
+        return advice.hasQuorum() ? null : advice.newest;
+    }
+
+    private boolean hasQuorum() {
+        return voters.size() - missing.size() >= majority();
     }
 
     private int majority() {
@@ -124,8 +156,16 @@ final class RecoveryAdvice {
         return survivor.hasLostLog() ? role + ", log cut short" : role;
     }
 
-    private void restart() {
+    private void restart(List<KeyspaceSurvivors.Group> keyspaces) {
         line("That is a quorum, so nothing is lost and nothing has to be forced.");
+        keyspaces(keyspaces, each -> each.copies().isEmpty(), NO_REPLICA);
+        for (KeyspaceSurvivors.Group each : keyspaces) {
+            if (!each.copies().isEmpty() && !each.hasQuorum()) {
+                line(
+                        "But keyspace %s has no quorum. Copy %s elsewhere now. Unless it was deleted, restore it later with plinth ctl keyspace restore --from that copy.",
+                        each.name(), SafeText.of(each.newest().survivor().dataDir()));
+            }
+        }
         line("");
         List<ClusterMember> present = new ArrayList<>(voters);
         present.removeAll(missing);
@@ -160,16 +200,56 @@ final class RecoveryAdvice {
         line("");
     }
 
-    private void lossInKeyspaces() {
+    /** Returns whether another directory has a newer replica of a keyspace. */
+    private boolean lossInKeyspaces(List<KeyspaceSurvivors.Group> keyspaces) {
+        if (keyspaces.isEmpty()) {
+            return false;
+        }
+        List<KeyspaceSurvivors.Group> intact =
+                keyspaces.stream().filter(each -> !each.copies().isEmpty()).toList();
+        List<List<String>> rows = new ArrayList<>();
+        for (KeyspaceSurvivors.Group each : intact) {
+            Survivor best = each.newest().survivor();
+            if (!each.isNewestIn(newest.dataDir())) {
+                rows.add(
+                        List.of(
+                                each.name(),
+                                SafeText.of(each.newest().member()),
+                                Long.toString(best.lastTerm()),
+                                Long.toString(best.lastIndex())));
+            }
+        }
         line(
-                "All this is about the main store. Each keyspace has its own log, and keeps only what %s has of it. So a keyspace can lose acknowledged writes even if the main store loses none.",
-                name(newest.memberId()));
-        line(
-                "Keep the other directories too: their folder keyspaces may have newer copies. Afterwards, restart the clients of the keyspaces that watch or cache.");
+                "That was about the main store. Each keyspace has its own log, and %s has the newest replica of %d of %d.",
+                SafeText.of(newest.dataDir()), intact.size() - rows.size(), keyspaces.size());
+        if (!rows.isEmpty()) {
+            text.append(
+                    Table.draw(List.of("keyspace", "newest in", "last term", "last index"), rows));
+        }
+        keyspaces(keyspaces, each -> each.copies().isEmpty(), NO_REPLICA);
+        keyspaces(
+                intact,
+                KeyspaceSurvivors.Group::mayHaveLostWrites,
+                "The missing replicas were a quorum in %s, so acknowledged writes may be lost there. Afterwards, restart the clients that watch or cache.");
         line("");
+        return !rows.isEmpty();
     }
 
-    private void force() {
+    private void keyspaces(
+            List<KeyspaceSurvivors.Group> all,
+            Predicate<KeyspaceSurvivors.Group> isMeant,
+            String format) {
+        List<String> names =
+                all.stream().filter(isMeant).map(KeyspaceSurvivors.Group::name).toList();
+        if (!names.isEmpty()) {
+            line(format, LeftOut.names(names));
+        }
+    }
+
+    /**
+     * @param collected the words that name the directories; empty if no keyspace has to move
+     */
+    private void force(List<String> collected) {
         ClusterMember first =
                 members.stream()
                         .filter(each -> each.id() == newest.memberId())
@@ -186,6 +266,15 @@ final class RecoveryAdvice {
         if (walDir != null) {
             command(copy(walDir));
             flags += " --wal-dir " + quoted(walDir);
+        }
+        if (!collected.isEmpty()) {
+            step("As the user who owns the files, give it the newest replica of each keyspace:");
+            command(
+                    collected.stream()
+                            .map(RecoveryAdvice::quoted)
+                            .collect(
+                                    Collectors.joining(
+                                            " ", "plinth util recover ", " --collect-keyspaces")));
         }
         step("Start %s as a cluster of one:", name(first));
         command("plinth server FLAGS" + flags + " --force-new-cluster");

@@ -1,62 +1,139 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.keyspaces.replica.StoppedReplicas;
+import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.FileErrors;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The folders that a restore writes to. Closing removes everything that it has made, unless it was
- * {@linkplain #keep kept}, so that the next attempt finds them free.
+ * The folders that a restore writes to. A mark in the data directory keeps a member from starting
+ * until the restore has ended, and lets the next attempt take over after an interruption.
+ *
+ * <p>Closing removes everything that it has made, unless it was {@linkplain #keep kept}. But the
+ * keyspaces that are complete stay with the mark, so that the next attempt need not read them
+ * again.
  */
 final class RestoreFolders implements AutoCloseable {
     /** Every ext4 volume has this folder. */
     private static final String LOST_AND_FOUND = "lost+found";
 
-    private final Path member;
-    private final Path log;
+    private final Disk disk;
+    private final DataDir dir;
+    private final boolean isResumed;
 
     /** Innermost first. Other restores may use the outer ones too. */
     private final List<Path> made = new ArrayList<>();
 
-    private boolean ownsMember;
+    /** Contains the path of the log, and is locked while a restore runs. */
+    private @Nullable FileChannel mark;
+
+    private boolean isOwner;
     private boolean isKept;
 
-    /** Fails unless both folders are free. */
-    RestoreFolders(Path data, Path log) throws ToolFailure {
-        List<String> inData = Files.exists(data) ? names(data) : List.of();
-        if (inData == null || !List.of(LOST_AND_FOUND).containsAll(inData)) {
-            throw ToolFailure.error("data-dir \"" + data + "\" not empty or could not be read");
+    /** Fails unless both folders are free, or belong to a restore that has not ended. */
+    RestoreFolders(Disk disk, DataDir dir) throws ToolFailure {
+        this.disk = disk;
+        this.dir = dir;
+        this.isResumed = Files.exists(dir.unfinishedRestore());
+        if (!isResumed) {
+            List<String> inData = Files.exists(dir.root()) ? names(dir.root()) : List.of();
+            if (inData == null || !List.of(LOST_AND_FOUND).containsAll(inData)) {
+                throw ToolFailure.error(
+                        "data-dir \"" + dir.root() + "\" not empty or could not be read");
+            }
+            requireFreeLog();
         }
-        if (Files.exists(log, LinkOption.NOFOLLOW_LINKS)
-                && !List.of(LOST_AND_FOUND).equals(names(log))) {
-            throw ToolFailure.error("wal-dir \"" + log + "\" exists");
+    }
+
+    private void requireFreeLog() throws ToolFailure {
+        if (Files.exists(dir.wal(), LinkOption.NOFOLLOW_LINKS)
+                && !List.of(LOST_AND_FOUND).equals(names(dir.wal()))) {
+            throw ToolFailure.error("wal-dir \"" + dir.wal() + "\" exists");
         }
-        this.member = data.resolve("member");
-        this.log = log;
+    }
+
+    /** A folder for temporary files, on the file system of the data directory. */
+    Path scratch() {
+        return dir.root().resolve("restore.tmp");
     }
 
     /** Creates the folders for the database and the log. */
     void create() throws ToolFailure {
         try {
-            createMissing(member.toAbsolutePath().resolveSibling(""));
-            // This fails if another restore was faster, whose files must stay.
-            createOne(member);
-            ownsMember = true;
-            createOne(member.resolve("snap"));
-            createMissing(log.toAbsolutePath());
+            createMissing(dir.root().toAbsolutePath());
+            takeMark();
+            deleteMain();
+            createOne(dir.member());
+            createOne(dir.snap());
+            createMissing(dir.wal().toAbsolutePath());
+            createMissing(scratch().toAbsolutePath());
         } catch (IOException e) {
             throw ToolFailure.error(FileErrors.text(e));
+        }
+    }
+
+    /** This fails if another restore was faster, whose files must stay. */
+    private void takeMark() throws IOException, ToolFailure {
+        Set<StandardOpenOption> options =
+                EnumSet.of(StandardOpenOption.READ, StandardOpenOption.WRITE);
+        if (!isResumed) {
+            options.add(StandardOpenOption.CREATE_NEW);
+        }
+        FileChannel file = FileChannel.open(dir.unfinishedRestore(), options);
+        mark = file;
+        if (!lock(file) || !Files.exists(dir.unfinishedRestore())) {
+            throw ToolFailure.error("another restore is writing to " + dir.root());
+        }
+        if (!isResumed && Files.exists(dir.member())) {
+            Files.delete(dir.unfinishedRestore());
+            throw ToolFailure.error("another restore has just written to " + dir.root());
+        }
+        // An operator may have moved the data directory, or mounted it elsewhere.
+        Path log = dir.wal().toAbsolutePath().normalize();
+        String own =
+                log.startsWith(dir.member().toAbsolutePath().normalize())
+                        ? "member/wal"
+                        : log.toString();
+        String noted =
+                new String(Channels.newInputStream(file).readAllBytes(), StandardCharsets.UTF_8);
+        if (noted.isEmpty()) {
+            requireFreeLog();
+            Channels.newOutputStream(file).write(own.getBytes(StandardCharsets.UTF_8));
+            file.force(true);
+            disk.syncDirectory(dir.root());
+        } else if (!noted.equals(own)) {
+            throw ToolFailure.error(
+                    "the unfinished restore in %s has its log in %s; give the same --wal-dir, or delete both"
+                            .formatted(dir.root(), SafeText.of(noted)));
+        }
+        isOwner = true;
+    }
+
+    private static boolean lock(FileChannel file) throws IOException {
+        try {
+            return file.tryLock() != null;
+        } catch (OverlappingFileLockException _) {
+            return false;
         }
     }
 
@@ -80,43 +157,72 @@ final class RestoreFolders implements AutoCloseable {
         made.addFirst(folder);
     }
 
-    /** Makes the new names durable, and leaves the folders in place. */
-    void keep(Disk disk) throws IOException {
-        disk.syncDirectory(member.resolve("snap"));
+    /** Makes the new names durable, and lets a member start on the folders. */
+    void keep() throws IOException {
+        deleteTree(scratch());
+        disk.syncDirectory(dir.snap());
         for (Path folder : made) {
             disk.syncDirectory(folder.toAbsolutePath().resolveSibling(""));
         }
+        Files.delete(dir.unfinishedRestore());
         isKept = true;
+        disk.syncDirectory(dir.root());
     }
 
     @Override
     public void close() throws ToolFailure {
-        if (isKept) {
-            return;
-        }
-        try {
-            if (ownsMember) {
-                deleteFiles(member.resolve("snap"));
-                deleteFiles(log);
-            }
-            for (Path folder : made) {
-                try {
-                    Files.delete(folder);
-                } catch (DirectoryNotEmptyException _) {
-                    // Someone else uses it.
-                }
+        try (FileChannel _ = mark) {
+            if (!isKept) {
+                discard();
             }
         } catch (IOException e) {
             throw ToolFailure.error(FileErrors.text(e));
         }
     }
 
-    private static void deleteFiles(Path folder) throws IOException {
-        for (String name : Objects.requireNonNullElse(names(folder), List.<String>of())) {
-            if (!Files.isDirectory(folder.resolve(name))) {
-                Files.delete(folder.resolve(name));
+    private void discard() throws IOException {
+        if (isOwner) {
+            deleteMain();
+            List<Path> keyspaces = StoppedReplicas.parents(dir);
+            if (!Objects.requireNonNullElse(names(keyspaces.getFirst()), List.of()).isEmpty()) {
+                return;
+            }
+            for (Path folder : keyspaces) {
+                deleteTree(folder);
+            }
+            deleteTree(scratch());
+            Files.delete(dir.unfinishedRestore());
+            if (isResumed && !Files.isSymbolicLink(dir.wal())) {
+                // The first attempt has made it, and the next one would refuse an empty folder.
+                made.addFirst(dir.wal());
             }
         }
+        for (Path folder : made) {
+            try {
+                Files.deleteIfExists(folder);
+            } catch (DirectoryNotEmptyException _) {
+                // Someone else uses it.
+            }
+        }
+    }
+
+    /** Deletes the files of the main store. The logs of keyspaces are in a folder of their own. */
+    private void deleteMain() throws IOException {
+        for (String name : Objects.requireNonNullElse(names(dir.wal()), List.<String>of())) {
+            if (!Files.isDirectory(dir.wal().resolve(name))) {
+                Files.delete(dir.wal().resolve(name));
+            }
+        }
+        deleteTree(dir.member());
+    }
+
+    private static void deleteTree(Path path) throws IOException {
+        if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
+            for (String name : Objects.requireNonNullElse(names(path), List.<String>of())) {
+                deleteTree(path.resolve(name));
+            }
+        }
+        Files.deleteIfExists(path);
     }
 
     /** Null if it is not a folder that we can read. */

@@ -1,6 +1,7 @@
 package dev.plinth.tools.util;
 
 import dev.plinth.server.state.snapshot.SavedSnapshot;
+import dev.plinth.tools.backup.SnapshotArchive;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.FileErrors;
@@ -129,9 +130,42 @@ final class SnapshotCopy {
                                 + " files; unpack it first");
             }
             ZipEntry entry = files.getFirst();
-            CheckedInputStream content =
-                    new CheckedInputStream(zip.getInputStream(entry), new CRC32());
-            copy(content, database, skipsCheck, done -> progress.update(done, entry.getSize()));
+            copy(zip, entry, database, skipsCheck, done -> progress.update(done, entry.getSize()));
+        }
+    }
+
+    /** The same for one of the snapshots of {@code snapshot save --all-stores}. */
+    static void copy(
+            SnapshotArchive archive,
+            ZipEntry entry,
+            Path database,
+            boolean skipsCheck,
+            Console console)
+            throws IOException, ToolFailure {
+        try (WorkProgress progress = WorkProgress.ofBytes(console, "restore")) {
+            copy(
+                    archive.zip(),
+                    entry,
+                    database,
+                    skipsCheck,
+                    done -> progress.update(done, entry.getSize()));
+        } catch (ZipException | EOFException | MissingHashException | ToolFailure e) {
+            throw ToolFailure.error(
+                    "%s in %s is damaged or incomplete: %s"
+                            .formatted(entry.getName(), archive.zip().getName(), e.getMessage()));
+        }
+    }
+
+    static void copy(
+            ZipFile zip,
+            ZipEntry entry,
+            Path database,
+            boolean skipsCheck,
+            SavedSnapshot.Progress progress)
+            throws IOException, ToolFailure {
+        try (CheckedInputStream content =
+                new CheckedInputStream(zip.getInputStream(entry), new CRC32())) {
+            copy(content, database, skipsCheck, progress);
             // ZipFile does not check this, and the snapshot may have no hash of its own.
             if (content.getChecksum().getValue() != entry.getCrc()) {
                 throw new ZipException("wrong CRC of " + entry.getName());

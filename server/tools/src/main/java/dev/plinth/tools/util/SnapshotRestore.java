@@ -1,5 +1,8 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.StoredCatalog;
+import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.codec.RevisionKey;
@@ -9,22 +12,34 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.RestoredDatabase;
 import dev.plinth.server.state.storage.RestoredMember;
+import dev.plinth.server.state.storage.WalMetadata;
+import dev.plinth.tools.backup.KeyspaceSource;
+import dev.plinth.tools.backup.LeftOut;
+import dev.plinth.tools.backup.SnapshotArchive;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.walio.WalOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * {@code snapshot restore}: creates the data directory of a member of a new cluster from a
- * snapshot. It keeps the keys, leases, users, roles and alarms, and drops the old membership.
+ * snapshot. It keeps the keys, leases, users, roles and alarms, and drops the old membership. If
+ * the origin has the keyspaces, it restores them too.
  */
 record SnapshotRestore(UtilContext context) {
     /** Default of a flag of etcdutl that this program accepts and logs, but does not need. */
@@ -77,12 +92,22 @@ record SnapshotRestore(UtilContext context) {
                             "mark-compacted",
                             "Mark the latest revision after restore as the point of scheduled"
                                     + " compaction (required if --bump-revision > 0,"
-                                    + " disallowed otherwise)"));
+                                    + " disallowed otherwise)"),
+                    Flag.repeated(
+                            "skip-keyspace",
+                            "Restore the cluster without this keyspace's data; give it to all members (not a flag of etcdutl)"));
+
+    /**
+     * What an origin has written.
+     *
+     * @param keyspaces null if it has only one store
+     */
+    record Written(KeyspaceSource.State state, @Nullable KeyspaceSource keyspaces) {}
 
     /** Where the data comes from. */
     interface Origin {
-        /** Creates the database file. */
-        void writeTo(Path database) throws IOException, ToolFailure;
+        /** Creates the database file of the main store. */
+        Written writeTo(Path database) throws IOException, ToolFailure;
     }
 
     Command command() {
@@ -95,27 +120,52 @@ record SnapshotRestore(UtilContext context) {
 
     private void run(ParsedFlags flags) throws ToolFailure {
         String file = flags.onlyArgument("snapshot restore requires exactly one argument");
-        try {
+        Path path = context.path(file);
+        boolean skipsCheck = flags.isOn("skip-hash-check");
+        try (SnapshotArchive archive = SnapshotArchive.open(path)) {
             restore(
                     flags,
                     file,
                     database -> {
-                        SnapshotCopy.copy(
-                                context.path(file),
-                                database,
-                                flags.isOn("skip-hash-check"),
-                                context.console());
-                        CopiedChecksums.require(context.disk(), context.path(file), database);
+                        if (archive != null) {
+                            SnapshotCopy.copy(
+                                    archive,
+                                    archive.main(),
+                                    database,
+                                    skipsCheck,
+                                    context.console());
+                            return new Written(
+                                    ArchiveKeyspaces.stateOf(archive.main()),
+                                    new ArchiveKeyspaces(archive, skipsCheck, file));
+                        }
+                        SnapshotCopy.copy(path, database, skipsCheck, context.console());
+                        CopiedChecksums.require(context.disk(), path, database);
+                        warnOfLog(path);
+                        return new Written(KeyspaceSource.State.of(file), null);
                     });
         } catch (IOException e) {
             throw ToolFailure.of(e);
         }
     }
 
+    /** Like etcdutl, this reads only the database. */
+    private void warnOfLog(Path file) {
+        Path directory = StoppedStore.directoryOf(file);
+        if (directory != null) {
+            context.console()
+                    .error(
+                            "Warning: this takes a member's database without its log, so after a crash it lacks the"
+                                    + " writes of the last seconds. If the log is intact, plinth util recover "
+                                    + directory
+                                    + " shows how to keep them");
+        }
+    }
+
     /**
-     * Creates the member's directories. After a failure, nothing of them is left.
+     * Creates the member's directories. See {@link RestoreFolders} for what a failure leaves.
      *
      * @param from names the origin in the log
+     * @throws ToolFailure also if the directories are complete, but lack a keyspace
      */
     void restore(ParsedFlags flags, String from, Origin origin) throws IOException, ToolFailure {
         long bump = flags.number("bump-revision");
@@ -129,48 +179,174 @@ record SnapshotRestore(UtilContext context) {
         RestoredCluster cluster = RestoredCluster.of(flags);
         String dataName = flags.text("data-dir");
         Path data = context.path(dataName.isEmpty() ? flags.text("name") + ".etcd" : dataName);
-        Path member = data.resolve("member");
-        Path log =
-                flags.text("wal-dir").isEmpty()
-                        ? member.resolve("wal")
-                        : context.path(flags.text("wal-dir"));
+        Path walDir = flags.text("wal-dir").isEmpty() ? null : context.path(flags.text("wal-dir"));
+        DataDir dir = new DataDir(context.disk(), data, walDir, context.log());
         Object[] places = places(flags, from);
-        try (RestoreFolders folders = new RestoreFolders(data, log)) {
+        Written main;
+        KeyspaceRestore.Result result;
+        try (RestoreFolders folders = new RestoreFolders(context.disk(), dir)) {
             context.log().info("restoring snapshot", places);
             folders.create();
-            Path snapshots = member.resolve("snap");
-            origin.writeTo(snapshots.resolve("db"));
-            restoreDatabase(flags, snapshots.resolve("db"), cluster, compat);
+            main = origin.writeTo(dir.database());
+            try (Database database =
+                    Database.open(
+                            context.disk(),
+                            dir.database(),
+                            Options.etcd().withLockWait(context.lockWait(flags)))) {
+                Listed listed = list(database, compat, main);
+                result =
+                        new KeyspaceRestore(
+                                        context,
+                                        listed.source(),
+                                        new KeyspaceRestore.Plan(
+                                                cluster, main.state(), bump, listed.version()),
+                                        new StoppedReplicas(
+                                                context.disk(),
+                                                context.clock(),
+                                                data,
+                                                walDir,
+                                                context.log()),
+                                        folders.scratch())
+                                .run(listed.keyspaces(), flags.uses("skip-keyspace"));
+                writeMain(database, dir, cluster, result, bump, compat);
+            } catch (DatabaseException e) {
+                throw ToolFailure.of(e);
+            }
+            folders.keep();
+        }
+        context.log().info("restored snapshot", places);
+        warnOfSmallBump(result.worst(), bump);
+        conclude(result, main.keyspaces());
+    }
+
+    /**
+     * The keyspaces to restore.
+     *
+     * @param version that with which their groups begin
+     */
+    private record Listed(List<Keyspace> keyspaces, KeyspaceSource source, CompatVersion version) {}
+
+    private Listed list(Database database, CompatVersion compat, Written main) throws IOException {
+        try (WriteTransaction change = database.beginWrite()) {
+            List<Keyspace> listed = StoredCatalog.live(change.root());
+            RestoredDatabase.lowerVersion(change, compat);
+            CompatVersion version =
+                    Objects.requireNonNullElse(
+                            CompatVersion.ofCluster(RestoredDatabase.clusterVersion(change)),
+                            compat);
+            boolean isDropped = StoredCatalog.live(change.root()).size() < listed.size();
+            change.commit();
+            KeyspaceSource source = main.keyspaces();
+            if (isDropped) {
+                context.console()
+                        .error(
+                                "Warning: with --compat-version %s, the restored cluster does not know %s"
+                                        .formatted(
+                                                compat.minor(),
+                                                LeftOut.names(
+                                                        listed.stream()
+                                                                .map(Keyspace::name)
+                                                                .toList())));
+            } else if (source == null) {
+                LeftOut.warn(
+                        context.console(),
+                        listed,
+                        "They do not run until you bring each back with plinth ctl keyspace restore. A backup, or the file of snapshot save --all-stores, restores all at once");
+            }
+            return source == null || isDropped
+                    ? new Listed(List.of(), KeyspaceSource.NONE, version)
+                    : new Listed(listed, source, version);
+        }
+    }
+
+    private void writeMain(
+            Database database,
+            DataDir dir,
+            RestoredCluster cluster,
+            KeyspaceRestore.Result keyspaces,
+            long bump,
+            CompatVersion compat)
+            throws IOException {
+        ClusterView members = cluster.members();
+        WalMetadata owner = new WalMetadata(cluster.memberId(), keyspaces.clusterId());
+        boolean hasKeyspaces = !keyspaces.successors().isEmpty();
+        // The new log begins with one entry for each member, and they count as applied. A member
+        // that finds no more than these takes all keyspaces for orphans.
+        long index = members.members().size() + (hasKeyspaces ? 1L : 0);
+        try (WriteTransaction change = database.beginWrite()) {
+            rewrite(change, members, owner.clusterId(), index, bump);
+            RestoredDatabase.endPause(change);
+            if (hasKeyspaces) {
+                StoredCatalog.restore(
+                        change.root(),
+                        owner.clusterId(),
+                        members.members().keySet(),
+                        keyspaces.successors());
+            }
+            change.commit();
+        }
+        if (hasKeyspaces) {
+            RestoredMember.writeAfter(
+                    context.disk(),
+                    context.clock(),
+                    dir,
+                    owner,
+                    members,
+                    new SnapshotMetadata(members.confState(), index, RestoredMember.TERM),
+                    compat,
+                    WalOptions.defaults());
+        } else {
             RestoredMember.write(
                     context.disk(),
                     context.clock(),
-                    snapshots,
-                    log,
-                    cluster.memberId(),
-                    cluster.clusterId(),
-                    cluster.members(),
-                    compat);
-            folders.keep(context.disk());
+                    dir.snap(),
+                    dir.wal(),
+                    owner,
+                    members,
+                    compat,
+                    WalOptions.defaults());
         }
-        context.log().info("restored snapshot", places);
     }
 
-    private void restoreDatabase(
-            ParsedFlags flags, Path database, RestoredCluster cluster, CompatVersion compat)
-            throws ToolFailure {
+    /**
+     * An earlier restore may have bumped the revision too. The bump is not raised here, because all
+     * members must get the same one, also if the others already run and add to the backup.
+     */
+    private void warnOfSmallBump(KeyspaceSource.State state, long bump) {
+        long lost = state.seenRevision() - state.revision();
+        if (bump > 0 && lost >= bump) {
+            context.console()
+                    .error(
+                            String.format(
+                                    Locale.ROOT,
+                                    "Warning: the cluster would start at revision %d, but clients have already seen %d, and would"
+                                            + " miss changes. Unless this member joins others that already run with this bump,"
+                                            + " delete the data directory, and restore all members with --bump-revision %d",
+                                    state.revision() + bump,
+                                    state.seenRevision(),
+                                    Math.ceilDiv(lost, bump) * bump + bump));
+        }
+    }
 
-        try (Database opened =
-                Database.open(
-                        context.disk(),
-                        database,
-                        Options.etcd().withLockWait(context.lockWait(flags)))) {
-            opened.update(change -> {
-                rewrite(change, cluster, flags.number("bump-revision"));
-                RestoredDatabase.lowerVersion(change, compat);
-                RestoredDatabase.endPause(change);
-            });
-        } catch (DatabaseException e) {
-            throw ToolFailure.of(e);
+    private void conclude(KeyspaceRestore.Result result, @Nullable KeyspaceSource source)
+            throws ToolFailure {
+        int count = result.successors().size();
+        if (count > 0) {
+            context.console()
+                    .error(
+                            "restored the main store and %s as cluster %s; the restore of each member must print this ID"
+                                    .formatted(
+                                            count + (count == 1 ? " keyspace" : " keyspaces"),
+                                            MemberIds.text(result.clusterId())));
+        }
+        if (source != null && !result.missing().isEmpty()) {
+            throw ToolFailure.error(
+                    """
+                    could not restore these keyspaces: %s
+                    The member can start without them. The lines above give the reasons. Once the cluster runs, delete each, or restore what is left of it:
+                      plinth ctl keyspace restore NAME --from %s\
+                    """
+                            .formatted(String.join(", ", result.missing()), source.fromFlags()));
         }
     }
 
@@ -196,21 +372,21 @@ record SnapshotRestore(UtilContext context) {
 
     // ---------------------------------------------------------------- the database
 
-    private void rewrite(WriteTransaction change, RestoredCluster cluster, long bump) {
+    private void rewrite(
+            WriteTransaction change, ClusterView members, long clusterId, long index, long bump) {
         context.log().info("Trimming membership information from the backend...");
-        // The new log will begin with one entry for each member. They count as applied.
-        RestoredDatabase.setMembers(change, cluster.members(), cluster.members().members().size());
+        RestoredDatabase.setMembers(change, members, index);
         Bucket meta = change.createBucketIfMissing(SchemaBucket.META.nameBytes());
         if (bump != 0) {
             byte[] latest = bump(change, bump);
             meta.put(MetaKeys.scheduledCompactRevision(), latest);
         }
-        for (ClusterMember member : cluster.members().list()) {
+        for (ClusterMember member : members.list()) {
             context.log()
                     .info(
                             "added member",
                             "cluster-id",
-                            MemberIds.text(cluster.clusterId()),
+                            MemberIds.text(clusterId),
                             "local-member-id",
                             MemberIds.text(0),
                             "added-peer-id",

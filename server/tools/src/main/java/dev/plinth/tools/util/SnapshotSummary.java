@@ -15,22 +15,34 @@ import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.observe.ByteSizes;
+import dev.plinth.server.state.snapshot.SavedSnapshot;
+import dev.plinth.tools.backup.LeftOut;
+import dev.plinth.tools.backup.SnapshotArchive;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 
 /** {@code snapshot status}: checks a snapshot file and prints a summary. */
@@ -49,6 +61,14 @@ record SnapshotSummary(UtilContext context) {
         String name = flags.onlyArgument("snapshot status requires exactly one argument");
         boolean isOldFormat = UtilContext.compat(flags) == CompatVersion.V3_5;
         Path path = context.requireFile(name);
+        try (SnapshotArchive archive = SnapshotArchive.open(path)) {
+            if (archive != null) {
+                check(archive, flags);
+                return;
+            }
+        } catch (IOException e) {
+            throw ToolFailure.of(e);
+        }
         Report report;
         try (Database database = context.openReadOnly(path, flags);
                 ReadTransaction read = database.beginRead()) {
@@ -61,6 +81,48 @@ record SnapshotSummary(UtilContext context) {
                     path + ": bucket key: a value is not a key-value pair: " + e.getMessage());
         }
         context.print(flags, report);
+        LeftOut.warn(
+                context.console(),
+                context.disk(),
+                path,
+                "plinth ctl snapshot save --all-stores saves them too");
+    }
+
+    /** Prints a report for each snapshot of {@code snapshot save --all-stores}. */
+    private void check(SnapshotArchive archive, ParsedFlags flags) throws IOException, ToolFailure {
+        Map<String, ZipEntry> stores = new LinkedHashMap<>(Map.of("main", archive.main()));
+        archive.keyspaces().forEach(each -> stores.put(each.name(), each.entry()));
+        List<String> damaged = new ArrayList<>();
+        for (Map.Entry<String, ZipEntry> store : stores.entrySet()) {
+            if (!isIntact(archive, store.getValue())) {
+                damaged.add(store.getKey());
+                continue;
+            }
+            long size = store.getValue().getSize();
+            context.print(
+                    flags,
+                    new Report()
+                            .text("store", "Store", "store", store.getKey())
+                            .number(
+                                    "total size",
+                                    "Size",
+                                    "totalSize",
+                                    ByteSizes.text(size),
+                                    Long.toString(size)));
+        }
+        if (!damaged.isEmpty()) {
+            throw ToolFailure.error(
+                    "these snapshots are damaged or incomplete: " + String.join(", ", damaged));
+        }
+    }
+
+    private static boolean isIntact(SnapshotArchive archive, ZipEntry entry) throws IOException {
+        try (InputStream in = archive.zip().getInputStream(entry)) {
+            SavedSnapshot read = SavedSnapshot.copy(in, OutputStream.nullOutputStream(), _ -> {});
+            return Arrays.equals(read.expected(), read.found());
+        } catch (ZipException | EOFException _) {
+            return false;
+        }
     }
 
     private static void requireSound(ReadTransaction read) throws ToolFailure {

@@ -101,7 +101,7 @@ final class SurvivorReader {
     }
 
     /** The leader's database, if the member stopped before it had installed that. */
-    private static Path received(Database database, Replay log) {
+    static Path received(Database database, Replay log) {
         return database.path().resolveSibling("%016x.snap.db".formatted(log.snapshot().index()));
     }
 

@@ -3,9 +3,11 @@ package dev.plinth.tools.util;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.state.cluster.ClusterMember;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class RecoveryAdviceTest {
@@ -33,15 +35,39 @@ class RecoveryAdviceTest {
     }
 
     private static String advice(List<Survivor> survivors) {
-        return RecoveryAdvice.of(survivors, /* hasKeyspaces= */ false);
+        return RecoveryAdvice.of(survivors, List.of(), List.of());
     }
 
     @Test
-    void promisesNothingForKeyspaces() {
+    void eachKeyspaceHasItsOwnNewestReplicaAndItsOwnLoss() {
         List<Survivor> half = List.of(survivor(1, 4, 90, voters(4)), survivor(2, 4, 95, voters(4)));
-        assertThat(RecoveryAdvice.of(half, /* hasKeyspaces= */ true))
-                .contains("keeps only what m2 has of it", "Keep the other directories");
+        KeyspaceSurvivors.Group blog = group("blog", half.getLast(), half.getFirst());
+        KeyspaceSurvivors.Group shop = group("shop", half.getFirst());
+        assertThat(RecoveryAdvice.of(half, List.of(blog, group("gone"), shop), List.of("a", "b c")))
+                .contains(
+                        "newest replica of 1 of 3",
+                        "No intact replica is left of keyspace gone.",
+                        "were a quorum in keyspace shop,",
+                        "plinth util recover a 'b c' --collect-keyspaces");
+        assertThat(RecoveryAdvice.of(half, List.of(blog), List.of("a")))
+                .doesNotContain("--collect-keyspaces");
         assertThat(advice(half)).doesNotContain("keyspace");
+    }
+
+    @Test
+    void keyspaceCanLackTheQuorumThatTheMainStoreHas() {
+        List<Survivor> most = List.of(survivor(1, 4, 90, voters(3)), survivor(2, 4, 95, voters(3)));
+        assertThat(RecoveryAdvice.of(most, List.of(group("shop", most.getFirst())), List.of()))
+                .contains("nothing has to be forced", "But keyspace shop has no quorum");
+    }
+
+    private static KeyspaceSurvivors.Group group(String name, Survivor... newestFirst) {
+        return new KeyspaceSurvivors.Group(
+                name,
+                1,
+                Stream.of(newestFirst)
+                        .map(each -> new KeyspaceSurvivors.Copy(each.dataDir(), Path.of(""), each))
+                        .toList());
     }
 
     @Test

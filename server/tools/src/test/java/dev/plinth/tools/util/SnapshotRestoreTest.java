@@ -17,6 +17,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -118,6 +119,25 @@ class SnapshotRestoreTest {
         assertThat(restore("packed --data-dir=other --wal-dir=log")).isNotZero();
         assertThat(folder.resolve("data/member/snap/db")).isRegularFile();
         assertThat(folder.resolve("log")).isDirectoryContaining("glob:**.wal");
+    }
+
+    @Test
+    void killedRestoreCanBeRepeated_butNotBesideOneThatRuns() throws IOException {
+        Path log = folder.resolve("log");
+        assertThat(restore("snapshot.db --data-dir=data --wal-dir=log")).isZero();
+        // What a kill just before the end leaves.
+        Path mark = Files.writeString(folder.resolve("data/restore.unfinished"), log.toString());
+
+        try (FileChannel running = FileChannel.open(mark, StandardOpenOption.WRITE)) {
+            var _ = running.lock();
+            assertThat(restore("snapshot.db --data-dir=data --wal-dir=log")).isOne();
+        }
+        assertThat(restore("snapshot.db --data-dir=data")).isOne();
+        assertThat(errors()).contains("another restore is writing", "give the same --wal-dir");
+        assertThat(log).isDirectoryContaining("glob:**.wal");
+
+        assertThat(restore("snapshot.db --data-dir=data --wal-dir=log")).as(this::errors).isZero();
+        assertThat(folder.resolve("data").toFile().list()).containsExactly("member");
     }
 
     /** Scripts wait for etcdutl's last line. */

@@ -61,7 +61,7 @@ class KeyspaceChecksTest {
     }
 
     private static KeyspaceEntry entry(String id, State state) {
-        return new KeyspaceEntry("shop", id, state, Address.NONE, 1, null, false);
+        return new KeyspaceEntry("shop", id, state, Address.NONE, 1, null, false, false);
     }
 
     @Test

@@ -1,0 +1,153 @@
+package dev.plinth.tools.backup;
+
+import dev.plinth.keyspaces.replica.StoppedReplicas;
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.StoreOptions;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.BackendOptions;
+import dev.plinth.mvcc.error.StoreCorruptedException;
+import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.mvcc.lease.LessorOptions;
+import dev.plinth.pagestore.Database;
+import dev.plinth.raft.Entry;
+import dev.plinth.raft.EntryType;
+import dev.plinth.raft.RaftDecodeException;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.state.apply.AlarmStore;
+import dev.plinth.server.state.apply.Applier;
+import dev.plinth.server.state.apply.ApplyRecorder;
+import dev.plinth.server.state.apply.BackendQuota;
+import dev.plinth.server.state.apply.ClusterState;
+import dev.plinth.server.state.apply.V2Data;
+import dev.plinth.server.state.apply.Waiters;
+import dev.plinth.server.state.auth.AuthApplier;
+import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.auth.NoTokens;
+import dev.plinth.server.state.auth.Passwords;
+import dev.plinth.server.state.result.ApplyResult;
+import dev.plinth.walio.LogEntry;
+import dev.plinth.walio.Replay;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.List;
+
+/**
+ * Applies a log to a copy of its database, which may be several seconds behind. Like {@code
+ * --force-new-cluster}, it also applies the entries that are not known to be committed, because
+ * they may have been acknowledged. It leaves the members as they are.
+ */
+public final class LogReplay {
+    /** No committer runs here, so the replay empties the write buffer by itself. */
+    private static final long COMMIT_BYTES = 4 << 20;
+
+    private static final StoreOptions AT_FULL_SPEED = new StoreOptions(1000, 0, 64 << 20);
+
+    /** Keeps the remaining lifetimes of leases, if the log has any. */
+    private static final LessorOptions LEASES =
+            new LessorOptions(LessorOptions.DEFAULT.minTtlSeconds(), 0, 1, 0, () -> true);
+
+    /** How many entries the database lacked, and its revision with them. */
+    public record Result(long entries, long revision) {}
+
+    private LogReplay() {}
+
+    /**
+     * Changes the database durably.
+     *
+     * @throws IOException if the log does not continue the database, or has an unusable entry
+     */
+    public static Result apply(Disk disk, Clock clock, Log log, Path database, Replay entries)
+            throws IOException {
+        try (Backend backend =
+                        Backend.open(
+                                Database.open(disk, database, StoppedReplicas.DATABASE),
+                                BackendOptions.DEFAULT);
+                KeyValueStore store =
+                        KeyValueStore.open(
+                                backend, Lessor.recover(backend, LEASES), AT_FULL_SPEED)) {
+            long first = backend.consistentIndex();
+            if (first < entries.snapshot().index()) {
+                throw new IOException(
+                        "the database ends at index "
+                                + first
+                                + ", and the log begins at index "
+                                + entries.snapshot().index());
+            }
+            Applier applier = applier(backend, store, clock, log);
+            long bytes = 0;
+            for (LogEntry each : entries.entries()) {
+                if (each.index() > first) {
+                    apply(Entry.decode(each.bytes(), 0, each.bytes().length), backend, applier);
+                    bytes += each.bytes().length;
+                }
+                if (bytes >= COMMIT_BYTES) {
+                    backend.forceCommit();
+                    bytes = 0;
+                }
+            }
+            backend.forceCommit();
+            return new Result(backend.consistentIndex() - first, store.currentRevision());
+        } catch (RaftDecodeException | IllegalStateException | StoreCorruptedException e) {
+            throw new IOException("cannot apply the log: " + e.getMessage(), e);
+        }
+    }
+
+    private static void apply(Entry entry, Backend backend, Applier applier) {
+        backend.beginEntry(entry.index(), entry.term());
+        try {
+            if (entry.type() == EntryType.NORMAL && entry.dataLength() > 0) {
+                applier.apply(entry.dataArray(), entry.dataOffset(), entry.dataLength(), true);
+            }
+        } catch (RuntimeException e) {
+            backend.abandonEntry();
+            throw e;
+        }
+        backend.endEntry();
+    }
+
+    private static Applier applier(Backend backend, KeyValueStore store, Clock clock, Log log) {
+        // Only very old members logged a password instead of its hash. This is etcd's cost for it.
+        Passwords passwords = new Passwords(10, new SecureRandom(), Runnable::run);
+        Nobody nobody = new Nobody();
+        Log quiet = log.scoped("step", "apply the log", _ -> true);
+        return new Applier(
+                new Applier.State(
+                        store,
+                        new AlarmStore(backend),
+                        new AuthApplier(
+                                new AuthStore(backend, new NoTokens(), passwords), () -> true),
+                        nobody,
+                        new V2Data("write-only-drop-data", quiet),
+                        backend::consistentIndex),
+                new BackendQuota(-1, backend::sizeBytes),
+                nobody,
+                () -> {},
+                clock,
+                new ApplyRecorder(new Metrics(), clock, Long.MAX_VALUE, quiet));
+    }
+
+    /** No client waits for these entries, and the copy will belong to another cluster. */
+    private record Nobody() implements Waiters, ClusterState {
+        @Override
+        public boolean isWaiting(long requestId) {
+            return false;
+        }
+
+        @Override
+        public void complete(long requestId, ApplyResult result) {}
+
+        @Override
+        public void setClusterVersion(String version, boolean persist) {}
+
+        @Override
+        public void setMemberAttributes(
+                long memberId, String name, List<String> clientUrls, boolean persist) {}
+
+        @Override
+        public void setDowngrade(boolean enabled, String targetVersion, boolean persist) {}
+    }
+}

@@ -1,0 +1,29 @@
+package dev.plinth.tools.backup;
+
+import dev.plinth.tools.text.Console;
+import dev.plinth.walio.io.Clock;
+import java.util.concurrent.TimeUnit;
+
+/** Reports on a long replay in lines, for a log or for several replays at once. One thread. */
+public final class ProgressLines {
+    private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    private final Console console;
+    private final Clock clock;
+    private final String title;
+    private long toldNanos;
+
+    public ProgressLines(Console console, Clock clock, String title) {
+        this.console = console;
+        this.clock = clock;
+        this.title = title;
+        this.toldNanos = clock.monotonicNanos();
+    }
+
+    public void update(long done, long total) {
+        if (clock.monotonicNanos() - toldNanos >= PAUSE_NANOS) {
+            toldNanos = clock.monotonicNanos();
+            console.error(title + ": read " + done + " of " + total + " objects");
+        }
+    }
+}

@@ -1,0 +1,49 @@
+package dev.plinth.tools.backup;
+
+import dev.plinth.keyspaces.replica.StoppedReplicas;
+import dev.plinth.mvcc.backend.MetaKeys;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.mvcc.codec.RevisionKey;
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.walio.io.Disk;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
+
+/** Moves a keyspace's revision ahead, so that its clients notice a restore and read again. */
+public final class RevisionBump {
+    private RevisionBump() {}
+
+    /**
+     * Returns the new revision, which counts as compacted.
+     *
+     * @param seenRevision the bump counts from here, if that is beyond the database's revision
+     */
+    public static long apply(Disk disk, Path database, long seenRevision, long bump) {
+        try (Database opened = Database.open(disk, database, StoppedReplicas.DATABASE)) {
+            long revision =
+                    Math.addExact(Math.max(opened.view(RevisionBump::latest), seenRevision), bump);
+            byte[] key = RevisionKey.encode(revision, 0, false);
+            opened.update(change -> {
+                change.createBucketIfMissing(SchemaBucket.KEY.nameBytes()).put(key, new byte[0]);
+                change.createBucketIfMissing(SchemaBucket.META.nameBytes())
+                        .put(MetaKeys.scheduledCompactRevision(), key);
+            });
+            opened.checkpoint();
+            return revision;
+        }
+    }
+
+    private static long latest(ReadTransaction read) {
+        Bucket keys = read.bucket(SchemaBucket.KEY.nameBytes());
+        Bucket meta = read.bucket(SchemaBucket.META.nameBytes());
+        Cursor cursor = keys == null ? null : keys.cursor();
+        long latest = cursor != null && cursor.last() ? RevisionKey.mainOf(cursor.keyBytes()) : 1;
+        // A compaction may have removed the last revisions.
+        MemorySegment compacted =
+                meta == null ? null : meta.get(MetaKeys.scheduledCompactRevision());
+        return compacted == null ? latest : Math.max(latest, RevisionKey.main(compacted, 0));
+    }
+}

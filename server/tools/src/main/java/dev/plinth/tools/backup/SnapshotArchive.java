@@ -1,0 +1,109 @@
+package dev.plinth.tools.backup;
+
+import dev.plinth.server.state.cluster.MemberIds;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.zip.Deflater;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
+import java.util.zip.ZipOutputStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The zip file of {@code snapshot save --all-stores}. Each of its files is an ordinary snapshot:
+ * {@code main.db}, and {@code keyspaces/NAME.ID.db} for each keyspace.
+ */
+public final class SnapshotArchive implements AutoCloseable {
+    /** The file of the main store. */
+    public static final String MAIN = "main.db";
+
+    /** Tells an archive from a packed snapshot that happens to have the same name. */
+    private static final String COMMENT = "Plinth: snapshots of all stores";
+
+    private static final Pattern KEYSPACE =
+            Pattern.compile("keyspaces/([-a-z0-9]+)\\.([0-9a-f]{1,16})\\.db");
+
+    /** The snapshot of a keyspace. */
+    public record Saved(String name, long clusterId, ZipEntry entry) {}
+
+    private final ZipFile zip;
+
+    private SnapshotArchive(ZipFile zip) {
+        this.zip = zip;
+    }
+
+    /** Begins an archive. It is not compressed, so that the members hold each snapshot briefly. */
+    public static ZipOutputStream writeTo(OutputStream out) {
+        ZipOutputStream zip = new ZipOutputStream(new BufferedOutputStream(out, 1 << 20));
+        zip.setLevel(Deflater.NO_COMPRESSION);
+        zip.setComment(COMMENT);
+        return zip;
+    }
+
+    /**
+     * The file of a keyspace.
+     *
+     * @param id the keyspace's cluster ID, in hexadecimal
+     */
+    public static ZipEntry entryOf(String name, String id) {
+        return new ZipEntry("keyspaces/" + name + "." + id + ".db");
+    }
+
+    /** Null for any other file. Whoever reads that as a snapshot says what is wrong with it. */
+    public static @Nullable SnapshotArchive open(Path file) {
+        if (!Files.isRegularFile(file)) {
+            return null;
+        }
+        try (InputStream in = Files.newInputStream(file)) {
+            // A zip file is recognized by its end, and so might be the last value in a database.
+            if (in.read() != 'P' || in.read() != 'K') {
+                return null;
+            }
+            ZipFile zip = new ZipFile(file.toFile());
+            if (COMMENT.equals(zip.getComment()) && zip.getEntry(MAIN) != null) {
+                return new SnapshotArchive(zip);
+            }
+            zip.close();
+            return null;
+        } catch (IOException _) {
+            return null;
+        }
+    }
+
+    public ZipFile zip() {
+        return zip;
+    }
+
+    public ZipEntry main() {
+        return zip.getEntry(MAIN);
+    }
+
+    public List<Saved> keyspaces() {
+        List<Saved> saved = new ArrayList<>();
+        for (ZipEntry entry : zip.stream().toList()) {
+            Matcher parts = KEYSPACE.matcher(entry.getName());
+            if (parts.matches()) {
+                saved.add(new Saved(parts.group(1), MemberIds.parse(parts.group(2)), entry));
+            }
+        }
+        return saved;
+    }
+
+    /** Null if the archive has no keyspace of this name. */
+    public @Nullable Saved keyspace(String name) {
+        return keyspaces().stream().filter(each -> each.name().equals(name)).findAny().orElse(null);
+    }
+
+    @Override
+    public void close() throws IOException {
+        zip.close();
+    }
+}

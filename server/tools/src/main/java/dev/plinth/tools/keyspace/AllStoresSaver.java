@@ -1,0 +1,78 @@
+package dev.plinth.tools.keyspace;
+
+import dev.plinth.keyspaces.admin.KeyspaceEntry;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.insight.Amounts;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.tools.backup.SnapshotArchive;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.insight.Layout;
+import dev.plinth.tools.keyspace.Members.Response;
+import dev.plinth.tools.text.SnapshotFile;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipOutputStream;
+
+/**
+ * {@code snapshot save --all-stores}. It saves the stores one after the other, so their snapshots
+ * are of slightly different moments.
+ */
+public record AllStoresSaver(Invocation run) {
+    /** Writes the snapshot of the main store. */
+    public interface MainStore {
+        void writeTo(OutputStream out) throws CallFailure, IOException;
+    }
+
+    /** Returns the names of the keyspaces that could not be saved. The file has all others. */
+    public List<String> save(String file, MainStore main) throws CallFailure, IOException {
+        try (Members members = new Members(run.flags(), run.settings());
+                SnapshotFile out = new SnapshotFile(run.directory(), file)) {
+            // First, so that the main store's snapshot lists each keyspace that the file has.
+            Response<MemberReport> first =
+                    members.first(new MemberReport.Request("", MemberReport.Detail.CATALOG));
+            List<KeyspaceEntry> keyspaces =
+                    first.document().keyspaces().stream()
+                            .filter(each -> each.state() == Keyspace.State.ACTIVE)
+                            .toList();
+            if (!first.document().isCurrent()) {
+                run.warn(
+                        "the main store has no quorum, so the list of keyspaces may be out of date");
+            }
+            ZipOutputStream zip = SnapshotArchive.writeTo(Channels.newOutputStream(out.channel()));
+            zip.putNextEntry(new ZipEntry(SnapshotArchive.MAIN));
+            main.writeTo(zip);
+            List<String> failed = new ArrayList<>();
+            for (int i = 0; i < keyspaces.size(); i++) {
+                KeyspaceEntry each = keyspaces.get(i);
+                String title =
+                        "keyspace "
+                                + each.name()
+                                + " ("
+                                + (i + 1)
+                                + " of "
+                                + keyspaces.size()
+                                + ")";
+                zip.putNextEntry(SnapshotArchive.entryOf(each.name(), each.id()));
+                try {
+                    long bytes =
+                            new SnapshotSaver(run.about(each.name()), members, Layout.SIMPLE)
+                                    .writeTo(zip);
+                    run.console().error("saved " + title + ": " + Amounts.bytes((double) bytes));
+                } catch (CallFailure | RefusedException e) {
+                    // Its file stays incomplete, so a restore names it too.
+                    failed.add(each.name());
+                    run.warn("cannot save " + title + ": " + e.getMessage());
+                }
+            }
+            zip.finish();
+            zip.flush();
+            out.finish();
+            return failed;
+        }
+    }
+}

@@ -1,0 +1,65 @@
+package dev.plinth.tools.util;
+
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.backup.archive.Lineage;
+import dev.plinth.tools.backup.KeyspaceSource;
+import dev.plinth.tools.backup.SnapshotArchive;
+import dev.plinth.tools.cli.ToolFailure;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipException;
+
+/**
+ * The keyspaces in the file of {@code snapshot save --all-stores}.
+ *
+ * @param fromFlags the file, as the operator has named it
+ */
+record ArchiveKeyspaces(SnapshotArchive archive, boolean skipsCheck, String fromFlags)
+        implements KeyspaceSource {
+    /** The same on each member that restores the same snapshot. */
+    static State stateOf(ZipEntry entry) {
+        return State.of(entry.getName() + " with CRC " + Long.toHexString(entry.getCrc()));
+    }
+
+    @Override
+    public Part find(Keyspace keyspace) throws LackingException {
+        SnapshotArchive.Saved saved = archive.keyspace(keyspace.name());
+        if (saved == null || !Lineage.isSame(saved.clusterId(), keyspace.clusterId())) {
+            throw new LackingException(
+                    saved == null
+                            ? "the file has no snapshot of it"
+                            : "the file has the snapshot of another keyspace of that name");
+        }
+        State state = stateOf(saved.entry());
+        return new Part() {
+            @Override
+            public String key() {
+                return state.text();
+            }
+
+            @Override
+            public State writeTo(Path database) throws IOException, LackingException {
+                try {
+                    SnapshotCopy.copy(archive.zip(), saved.entry(), database, skipsCheck, _ -> {});
+                    return state;
+                } catch (ToolFailure
+                        | ZipException
+                        | EOFException
+                        | SnapshotCopy.MissingHashException e) {
+                    throw new LackingException(
+                            "its snapshot is damaged or incomplete: " + e.getMessage());
+                }
+            }
+        };
+    }
+
+    /** The list of keyspaces is read before the main store is saved, so there are none. */
+    @Override
+    public List<String> later(Set<String> known) {
+        return List.of();
+    }
+}

@@ -1,0 +1,207 @@
+package dev.plinth.tools.util;
+
+import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.keyspaces.replica.StoppedReplicas;
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.WriteTransaction;
+import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.storage.RestoredDatabase;
+import dev.plinth.server.state.storage.WalMetadata;
+import dev.plinth.tools.cli.ToolFailure;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The replicas of keyspaces in the directories that are left of a cluster. Each keyspace has its
+ * own log, so its newest replica may be on another member than the newest main store.
+ */
+final class KeyspaceSurvivors {
+    /**
+     * A replica whose files are intact, in the data directory {@code member}, and its log's folder.
+     */
+    record Copy(String member, Path log, Survivor survivor) {}
+
+    /**
+     * One keyspace.
+     *
+     * @param copies the newest first; empty if all are damaged
+     */
+    record Group(String name, long clusterId, List<Copy> copies) {
+        Copy newest() {
+            return copies.getFirst();
+        }
+
+        /** Whether a data directory has all entries that any other has. */
+        boolean isNewestIn(String member) {
+            Survivor best = newest().survivor();
+            return copies.stream()
+                    .anyMatch(each ->
+                            each.member().equals(member)
+                                    && each.survivor().lastTerm() == best.lastTerm()
+                                    && each.survivor().lastIndex() == best.lastIndex());
+        }
+
+        /** Whether the voters whose logs are missing could have acknowledged a write alone. */
+        boolean mayHaveLostWrites() {
+            return 2 * (voters().size() - present()) > voters().size();
+        }
+
+        boolean hasQuorum() {
+            return 2 * present() > voters().size();
+        }
+
+        private List<Long> voters() {
+            return newest().survivor().members().stream()
+                    .filter(each -> !each.isLearner())
+                    .map(ClusterMember::id)
+                    .toList();
+        }
+
+        private long present() {
+            return copies.stream()
+                    .map(Copy::survivor)
+                    .filter(each -> !each.hasLostLog())
+                    .map(Survivor::memberId)
+                    .distinct()
+                    .filter(voters()::contains)
+                    .count();
+        }
+    }
+
+    private final UtilContext context;
+    private final Map<Long, Group> groups = new LinkedHashMap<>();
+
+    KeyspaceSurvivors(UtilContext context) {
+        this.context = context;
+    }
+
+    /** Reads the replicas of a member, whose main store may be damaged. */
+    void add(String member, @Nullable String walDir) throws IOException {
+        StoppedReplicas replicas = replicas(member, walDir);
+        for (StoppedReplicas.Found found : replicas.list()) {
+            Group group =
+                    groups.computeIfAbsent(
+                            found.clusterId(),
+                            id -> new Group(found.name(), id, new ArrayList<>()));
+            StoppedStore files =
+                    new StoppedStore(context, found.directory(), replicas.logOf(found.directory()));
+            try {
+                group.copies().add(new Copy(member, files.log(), files.survey()));
+                group.copies()
+                        .sort(
+                                Comparator.comparing(
+                                        Copy::survivor, RecoveryAdvice.OLDEST_FIRST.reversed()));
+            } catch (IOException e) {
+                context.console()
+                        .println(
+                                SafeText.of(
+                                        "%s is left out, although it may have been newer: %s"
+                                                .formatted(found.directory(), e.getMessage())));
+            }
+        }
+    }
+
+    private StoppedReplicas replicas(String member, @Nullable String walDir) {
+        return new StoppedReplicas(
+                context.disk(),
+                context.clock(),
+                context.path(member),
+                walDir == null ? null : context.path(walDir),
+                context.log());
+    }
+
+    /** By name. */
+    List<Group> groups() {
+        return groups.values().stream().sorted(Comparator.comparing(Group::name)).toList();
+    }
+
+    /** Gives the member that goes on alone the newest replica of each keyspace. */
+    void collectInto(Survivor main) throws IOException, ToolFailure {
+        StoppedReplicas replicas = replicas(main.dataDir(), main.walDir());
+        ClusterMember self =
+                main.members().stream()
+                        .filter(each -> each.id() == main.memberId())
+                        .findAny()
+                        .orElseThrow(() ->
+                                ToolFailure.error(
+                                        "the cluster has removed the member of " + main.dataDir()));
+        // A start of the member removes a file of this name.
+        Path database =
+                DatabaseCommands.database(context.path(main.dataDir()))
+                        .resolveSibling("tmp.keyspace");
+        for (Group group : groups()) {
+            if (group.copies().isEmpty() || group.isNewestIn(main.dataDir())) {
+                continue;
+            }
+            Copy source = group.newest();
+            Files.deleteIfExists(database);
+            long revision =
+                    new StoppedStore(context, Path.of(source.survivor().dataDir()), source.log())
+                            .copyTo(database)
+                            .revision();
+            long id = ReplicaIds.next(latestId(group, self.id(), replicas));
+            NavigableMap<Long, ClusterMember> alone = new TreeMap<>(Long::compareUnsigned);
+            alone.put(id, new ClusterMember(id, self.name(), self.peerUrls(), List.of(), false));
+            CompatVersion version = versionOf(database);
+            replicas.setAside(group.clusterId());
+            // The log goes on, so that another comparison finds this replica to be the newest.
+            replicas.create(
+                    group.name(),
+                    new WalMetadata(id, group.clusterId()),
+                    database,
+                    new StoppedReplicas.Start(
+                            new ClusterView(alone, Set.of(), null, null),
+                            source.survivor().lastIndex() + 1,
+                            source.survivor().lastTerm(),
+                            version));
+            context.console()
+                    .println(
+                            "Took keyspace %s from %s, at revision %s."
+                                    .formatted(
+                                            group.name(), SafeText.of(source.member()), revision));
+        }
+    }
+
+    /** A member does not run a replica whose ID is older than one that it has had. */
+    private static long latestId(Group group, long memberId, StoppedReplicas replicas)
+            throws IOException {
+        List<Long> ids = new ArrayList<>(List.of(memberId));
+        group.copies()
+                .forEach(copy -> copy.survivor().members().forEach(each -> ids.add(each.id())));
+        for (StoppedReplicas.Found found : replicas.list()) {
+            if (found.clusterId() == group.clusterId()) {
+                replicas.replicaIn(found.directory()).ifPresent(ids::add);
+            }
+        }
+        return ids.stream()
+                .filter(id -> ReplicaIds.isOn(id, memberId))
+                .max(Comparator.comparingInt(id -> ReplicaIds.generation(id, memberId)))
+                .orElseThrow();
+    }
+
+    /**
+     * Without a version of its own, the group begins with the oldest, and follows the main store.
+     */
+    private CompatVersion versionOf(Path database) {
+        try (Database opened = Database.open(context.disk(), database, StoppedReplicas.DATABASE);
+                WriteTransaction read = opened.beginWrite()) {
+            return Objects.requireNonNullElse(
+                    CompatVersion.ofCluster(RestoredDatabase.clusterVersion(read)),
+                    CompatVersion.V3_5);
+        }
+    }
+}
