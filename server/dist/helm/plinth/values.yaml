@@ -104,6 +104,16 @@ backup:
   encryptionSecret: ""
   # A ReadWriteMany claim, which all pods mount at /backup.
   existingClaim: ""
+  # Restores the main store and all keyspaces from the backup, instead of founding an empty cluster. It does nothing while
+  # the ConfigMap names a cluster, or the first pod has a member. See "With the Helm chart" in docs/operate/disaster.md.
+  restore:
+    enabled: false
+    # A time with a zone, such as 2026-12-24T18:00:00Z. The newest state if empty.
+    toTime: ""
+    # How far the revisions move ahead, so that clients read everything again.
+    bumpRevision: 1000000000
+    # More flags of plinth util backup restore, for example --history=NAME or --skip-keyspace=NAME.
+    extraArgs: []
 
 # History is kept until a client compacts it, unless retention is set, for example to 1h.
 autoCompaction:

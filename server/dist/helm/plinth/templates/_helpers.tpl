@@ -85,6 +85,9 @@ member.peer.{{ include "plinth.domain" . }}
 {{- if and (hasPrefix "file:" .Values.backup.url) (not .Values.backup.existingClaim) (not .Values.extraVolumes) -}}
   {{- fail "a backup.url with file: needs backup.existingClaim, which all pods mount at /backup" -}}
 {{- end -}}
+{{- if and (.Values.backup.restore).enabled (not .Values.backup.url) -}}
+  {{- fail "backup.restore.enabled needs backup.url" -}}
+{{- end -}}
 {{- if and (gt (int .Values.readReplicaCount) 0) (gt (len (include "plinth.name" .)) 44) -}}
   {{- fail "readReplicaCount needs a name of at most 44 characters; see fullnameOverride" -}}
 {{- end -}}

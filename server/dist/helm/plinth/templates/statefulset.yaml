@@ -6,6 +6,7 @@
 {{- $passwordSecret := include "plinth.passwordSecret" . -}}
 {{- range $role := ternary (list "voter" "replica") (list "voter") (gt (int .Values.readReplicaCount) 0) }}
 {{- $isReplica := eq $role "replica" }}
+{{- $restores := and ($backup.restore).enabled (not $isReplica) }}
 {{- with $ }}
 ---
 apiVersion: apps/v1
@@ -65,6 +66,10 @@ spec:
           preferredDuringSchedulingIgnoredDuringExecution:
             {{- list (dict "weight" 100 "podAffinityTerm" $term) | toYaml | nindent 12 }}
           {{- end }}
+      {{- end }}
+      {{- if $restores }}
+      initContainers:
+        - {{ include "plinth.restoreContainer" . | indent 10 | trim }}
       {{- end }}
       containers:
         - name: plinth
@@ -196,6 +201,11 @@ spec:
         - name: backup
           persistentVolumeClaim:
             claimName: {{ quote . }}
+        {{- end }}
+        {{- if $restores }}
+        - name: cluster-record
+          configMap:
+            name: {{ $name }}-cluster
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
