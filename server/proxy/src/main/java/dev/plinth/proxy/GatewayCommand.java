@@ -57,7 +57,7 @@ final class GatewayCommand {
                 Flag.texts(
                         "endpoints", "127.0.0.1:2379", "comma separated etcd cluster endpoints"));
         flags.add(
-                Flag.duration(
+                Flag.goDuration(
                         "retry-delay",
                         "1m0s",
                         "duration of delay before retrying failed endpoints"));

@@ -72,7 +72,7 @@ final class GrpcProxyFlags {
                                 "endpoints",
                                 "127.0.0.1:2379",
                                 "comma separated etcd cluster endpoints"),
-                        Flag.duration(
+                        Flag.goDuration(
                                 "endpoints-auto-sync-interval",
                                 "0s",
                                 "etcd endpoints auto sync interval (disabled by default)"),
@@ -105,12 +105,12 @@ final class GrpcProxyFlags {
                                 FlagType.INT,
                                 "2147483647",
                                 "message receive limits in bytes (default value is math.MaxInt32)"),
-                        Flag.duration(
+                        Flag.goDuration(
                                 "dial-keepalive-time",
                                 "0s",
                                 "keepalive time for client(grpc-proxy) connections (default 0,"
                                         + " disable)."),
-                        Flag.duration(
+                        Flag.goDuration(
                                 "dial-keepalive-timeout",
                                 "20s",
                                 "keepalive timeout for client(grpc-proxy) connections (default"
@@ -168,17 +168,17 @@ final class GrpcProxyFlags {
                         FlagType.UINT32,
                         "4294967295",
                         "Maximum concurrent streams that each client can open at a time."),
-                Flag.duration(
+                Flag.goDuration(
                         "grpc-keepalive-min-time",
                         "5s",
                         "Minimum interval duration that a client should wait before pinging"
                                 + " proxy."),
-                Flag.duration(
+                Flag.goDuration(
                         "grpc-keepalive-interval",
                         "2h0m0s",
                         "Frequency duration of server-to-client ping to check if a connection is"
                                 + " alive (0 to disable)."),
-                Flag.duration(
+                Flag.goDuration(
                         "grpc-keepalive-timeout",
                         "20s",
                         "Additional duration of wait before closing a non-responsive connection (0"

@@ -24,10 +24,15 @@ public final class LimitSyntax {
     private static final Set<String> AMOUNTS = Set.of("calls", "bytes");
 
     private static final Pattern GAP = Pattern.compile("[\\s,;]*");
+
+    /** A blank ends a field, unless it stands between an amount and its unit. */
+    private static final String UNQUOTED =
+            "(?<=(?i:calls|bytes)=)[\\d.]+\\h+[a-zA-Z/]+|[^\\s,;\"']*";
+
     private static final Pattern FIELD =
-            Pattern.compile("(\\w+)=(?:\"([^\"]*)\"|'([^']*)'|([^\\s,;\"']*))(?=[\\s,;]|$)");
+            Pattern.compile("(\\w+)=(?:\"([^\"]*)\"|'([^']*)'|(" + UNQUOTED + "))(?=[\\s,;]|$)");
     private static final Pattern AMOUNT =
-            Pattern.compile("(\\d+(?:\\.\\d+)?)(?:([kmg])(i)?)?(b)?(?:/s)?");
+            Pattern.compile("(\\d+(?:\\.\\d+)?)\\h*(?:([kmg])(i)?)?(b)?(?:/s)?");
 
     private final List<Limit> limits = new ArrayList<>();
     private final Map<String, String> subjects = new HashMap<>();

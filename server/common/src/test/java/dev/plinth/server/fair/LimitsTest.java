@@ -18,6 +18,8 @@ final class LimitsTest {
             strings = {
                 "user=ci,calls=100,bytes=2KiB;keyspace=shop,prefix=/a=b/,bytes=1.5MB",
                 "user=ci calls=100/s bytes=2Ki\nprefix='/a=b/' keyspace=shop bytes=1500kb/s\n",
+                "user=ci calls=100 bytes=2 KiB keyspace=shop prefix=/a=b/ bytes=1.5 MB/s",
+                "user=ci,calls=100 /s,bytes='2048 B';keyspace=shop,prefix=/a=b/,Bytes=1500 kB",
                 ";user=\"ci\", Calls=100, bytes=2048, keyspace=Shop, prefix=/a=b/, bytes=1.5M;"
             })
     void limitsAreReadAsPeopleWriteThem(String text) {
@@ -38,7 +40,9 @@ final class LimitsTest {
                     user=ci,calls=0                 | above 0
                     user=ci,calls=5MB               | such as 100
                     user=ci,calls=5/m               | per second
-                    user=ci,bytes=10 MB             | "MB": expected NAME=VALUE
+                    user=ci,bytes=10 M B            | "B": expected NAME=VALUE
+                    user=ci,bytes=10 ducks          | such as 500kB
+                    user=7 MB,calls=1               | expected NAME=VALUE
                     user=,calls=5                   | value is missing
                     user=a,user=b,calls=5           | has user already
                     prefix=/a/*,calls=5             | no patterns

@@ -34,8 +34,9 @@ final class BenchFlags {
                             "user",
                             "",
                             "username[:password]; prompts if the password is not supplied"),
-                    Flag.duration("dial-timeout", "0s", "timeout for the first response; 0 is 10s"),
-                    Flag.duration(
+                    Flag.goDuration(
+                            "dial-timeout", "0s", "timeout for the first response; 0 is 10s"),
+                    Flag.goDuration(
                             "auto-sync-interval",
                             "0s",
                             "must be 0: the endpoints of a run do not change"),

@@ -38,7 +38,7 @@ record PutCommand(BenchContext context) {
                         Flag.number("total", 10_000, "Total number of put requests"),
                         Flag.number("key-space-size", 1, "Maximum possible keys"),
                         Flag.bool("sequential-keys", "Use sequential keys"),
-                        Flag.duration(
+                        Flag.goDuration(
                                 "compact-interval",
                                 "0s",
                                 "Interval to compact database (0 is never)"),

@@ -36,7 +36,13 @@ public record Flag(
         return new Flag(name, "", FlagType.UINT64, Long.toUnsignedString(initial), usage, false);
     }
 
+    /** A duration that only Plinth has. */
     public static Flag duration(String name, String initial, String usage) {
+        return new Flag(name, "", FlagType.OWN_DURATION, initial, usage, false);
+    }
+
+    /** A duration that etcd's tool has too, so it takes only Go's syntax. */
+    public static Flag goDuration(String name, String initial, String usage) {
         return new Flag(name, "", FlagType.DURATION, initial, usage, false);
     }
 

@@ -21,6 +21,8 @@ public enum FlagType {
     FLOAT("float"),
     /** A duration with a unit, such as {@code 1.5s}. */
     DURATION("duration"),
+    /** The same for a flag that etcd's tools do not have. A space may precede the unit. */
+    OWN_DURATION("duration"),
     /** Texts, separated by commas. The flag may be repeated. */
     STRINGS("strings"),
     /** A decimal number, without the prefixes for other bases that {@link #INT} accepts. */
@@ -59,6 +61,7 @@ public enum FlagType {
                 case UINT32 -> GoNumbers.parseUint32(value);
                 case FLOAT -> GoNumbers.parseFloat(value);
                 case DURATION -> GoDuration.parseNanos(value);
+                case OWN_DURATION -> GoDuration.parseNanos(GoDuration.withoutSpaces(value));
             }
             return "";
         } catch (CommandFailure | IllegalArgumentException e) {

@@ -271,7 +271,7 @@ public final class ParsedFlags {
 
     /** The value of a flag for a duration, in nanoseconds. */
     public long nanos(String name) {
-        return GoDuration.parseNanos(text(name));
+        return GoDuration.parseNanos(GoDuration.withoutSpaces(text(name)));
     }
 
     /** What each use of a flag gives, as it is. Without a use, there is nothing. */

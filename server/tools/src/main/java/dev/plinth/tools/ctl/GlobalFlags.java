@@ -29,13 +29,14 @@ final class GlobalFlags {
                                     "set the output format (fields, json, protobuf, simple, table)")
                             .withShorthand("w"),
                     Flag.bool("hex", "print byte strings as hex encoded strings"),
-                    Flag.duration("dial-timeout", "2s", "dial timeout for client connections"),
-                    Flag.duration(
+                    Flag.goDuration("dial-timeout", "2s", "dial timeout for client connections"),
+                    Flag.goDuration(
                             "command-timeout",
                             "5s",
                             "timeout for short running command (excluding dial timeout)"),
-                    Flag.duration("keepalive-time", "2s", "keepalive time for client connections"),
-                    Flag.duration(
+                    Flag.goDuration(
+                            "keepalive-time", "2s", "keepalive time for client connections"),
+                    Flag.goDuration(
                             "keepalive-timeout", "6s", "keepalive timeout for client connections"),
                     Flag.number("max-request-bytes", 0, "client-side request send limit in bytes"),
                     Flag.number("max-recv-bytes", 0, "client-side response receive limit in bytes"),

@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
 /** Reads sizes, times and names from the flags, in the forms that people write. */
 record Input(ParsedFlags flags) {
     private static final Pattern SIZE =
-            Pattern.compile("(?i)(\\d{1,19}(?:\\.\\d{1,9})?) *(?:([kmgt])(i)?)?b?");
+            Pattern.compile("(?i)(\\d{1,19}(?:\\.\\d{1,9})?)\\h*(?:([kmgt])(i)?)?b?");
     private static final Pattern DAYS = Pattern.compile("(\\d{1,5})d(\\d.*)?");
     private static final long QUOTA_BYTES_MIN = 1_000_000;
     private static final long BUMP_MAX = Long.MAX_VALUE / 1024;
@@ -48,7 +48,7 @@ record Input(ParsedFlags flags) {
     }
 
     long keepMillis() throws CommandFailure {
-        String text = flags.text("keep").strip();
+        String text = GoDuration.withoutSpaces(flags.text("keep").strip());
         Matcher days = DAYS.matcher(text);
         try {
             long millis =

@@ -341,7 +341,7 @@ public final class ConfigFile {
     private void set(String key, String name, Node value) throws ConfigException {
         GoFlag flag = Objects.requireNonNull(values.table().find(name));
         try {
-            String text = isOwnDuration(flag) ? ownDuration(flag, value) : text(flag, value);
+            String text = flag.isOwnDuration() ? ownDuration(flag, value) : text(flag, value);
             // As in etcd, an empty text leaves a choice at its default.
             if (!text.isEmpty() || !(flag.type() instanceof FlagSyntax.Choice)) {
                 values.set(flag, text);
@@ -371,10 +371,6 @@ public final class ConfigFile {
         return flag.takesAuto() && !(flag.type() instanceof FlagSyntax.Choice);
     }
 
-    private static boolean isOwnDuration(GoFlag flag) {
-        return flag.group() == GoFlag.Group.PLINTH && flag.type() instanceof FlagSyntax.Time;
-    }
-
     /**
      * Our own durations have a unit, as on the command line. Files for earlier releases have
      * nanoseconds, so a number still works, unless it is so small that it must mean another unit.
@@ -385,7 +381,8 @@ public final class ConfigFile {
         }
         Object value = YamlValues.of(scalar);
         if (value == null || YamlValues.asWhole(value).isEmpty()) {
-            return GoDuration.format(GoDuration.parseNanos(scalar.getValue()));
+            return GoDuration.format(
+                    GoDuration.parseNanos(GoDuration.withoutSpaces(scalar.getValue())));
         }
         String text = text(flag, node);
         long nanos = GoDuration.parseNanos(text);
@@ -450,7 +447,7 @@ public final class ConfigFile {
                             min,
                             max);
             case FlagSyntax.Time() ->
-                    isOwnDuration(flag)
+                    flag.isOwnDuration()
                             ? "a number with the unit ms, s, m or h, such as 72h or 1m30s"
                             : "nanoseconds as a number, 5000000000 or 5e9 for 5s";
             case FlagSyntax.Choice(var words) -> String.join(", ", words);

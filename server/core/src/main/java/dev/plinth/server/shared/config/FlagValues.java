@@ -65,7 +65,8 @@ public final class FlagValues {
                         ? flag(current)
                         : flag;
         boolean isAuto = meant.takesAuto() && text.equals(GoFlag.AUTO);
-        String value = isAuto ? text : flag.type().check(text);
+        String typed = flag.isOwnDuration() ? GoDuration.withoutSpaces(text) : text;
+        String value = isAuto ? text : flag.type().check(typed);
         switch (flag.standing()) {
             case GoFlag.Standing.Ignored() -> ignoredNames.add(flag.name());
             case GoFlag.Standing.Alias(String current) -> {

@@ -82,6 +82,19 @@ public final class GoDuration {
         return negative ? -total : total;
     }
 
+    /**
+     * Removes the spaces around units, as in {@code 1 h 30 m}. Plinth's own durations may have
+     * them. Those of etcd's flags may not, so that etcd accepts every value that Plinth accepts.
+     */
+    public static String withoutSpaces(String text) {
+        for (int i = 0; i < text.length(); i++) {
+            if (Character.isSpaceChar(text.charAt(i))) {
+                return text.replaceAll("(?<=\\d)\\h+(?=\\p{L})|(?<=\\p{L})\\h+(?=\\d)", "");
+            }
+        }
+        return text;
+    }
+
     /** Drops what is less than a nanosecond. */
     private static long nanos(String number, long unit) {
         if (number.indexOf('.') < 0) {

@@ -89,4 +89,9 @@ public record GoFlag(
     boolean isBool() {
         return type instanceof FlagSyntax.Bool;
     }
+
+    /** Whether this is a duration that etcd does not have. */
+    boolean isOwnDuration() {
+        return group == Group.PLINTH && type instanceof FlagSyntax.Time;
+    }
 }
