@@ -30,6 +30,9 @@ import java.util.Optional;
  * @param address where the function's code starts
  */
 record CFunction(MemorySegment address) {
+    /** Comes first, so that no function is ever called on another processor. */
+    static final boolean AARCH64 = isArm(System.getProperty("os.arch"));
+
     private static final SymbolLookup LIBC = Linker.nativeLinker().defaultLookup();
 
     /** The last argument is only for the linker, see {@link #callWith}. */
@@ -47,6 +50,22 @@ record CFunction(MemorySegment address) {
             ThreadLocal.withInitial(
                     () -> Arena.ofAuto().allocate(Linker.Option.captureStateLayout()));
 
+    /**
+     * Tells the two supported processors apart.
+     *
+     * @throws UnsupportedOperationException for any other, whose system calls have other numbers
+     */
+    static boolean isArm(String processor) {
+        return switch (processor) {
+            case "aarch64" -> true;
+            case "amd64", "x86_64" -> false;
+            default ->
+                    throw new UnsupportedOperationException(
+                            "Plinth runs only on x86-64 and arm64, but this processor is "
+                                    + processor);
+        };
+    }
+
     /** Finds a function that every C library has. */
     static CFunction named(String name) {
         return find(name)
@@ -61,6 +80,12 @@ record CFunction(MemorySegment address) {
     /** The errno of the calling thread's last failed call. */
     static int errno() {
         return CAPTURE.get().get(JAVA_INT, 0);
+    }
+
+    /** Acts like a call that a sandbox has refused: sets errno to EPERM, and returns -1. */
+    static int refuse() {
+        CAPTURE.get().set(JAVA_INT, 0, Errno.EPERM.number());
+        return -1;
     }
 
     /** Calls a function without pointers to memory of an arena. Pass 0 for unused arguments. */

@@ -21,9 +21,9 @@ final class LinuxCalls {
     static final int O_TRUNC = 01000;
     static final int O_CLOEXEC = 02000000;
 
-    /** These two flags have swapped values on the two architectures. */
-    private static final boolean AARCH64 = System.getProperty("os.arch").equals("aarch64");
+    private static final boolean AARCH64 = CFunction.AARCH64;
 
+    // These two flags have swapped values on the two architectures.
     static final int O_DIRECT = AARCH64 ? 0200000 : 040000;
     static final int O_DIRECTORY = AARCH64 ? 040000 : 0200000;
 
@@ -140,6 +140,11 @@ final class LinuxCalls {
         return (int) FSYNC.call(fd, 0, 0, 0);
     }
 
+    /** Syncs all file systems, and reports no errors. */
+    static void sync() {
+        var _ = CFunction.named("sync").call(0, 0, 0, 0);
+    }
+
     static int fallocate(int fd, int mode, long position, long length) {
         return (int) FALLOCATE.call(fd, mode, position, length);
     }
@@ -150,11 +155,15 @@ final class LinuxCalls {
 
     /** Unlike the others, this function returns the error number itself. */
     static int fadvise(int fd, long position, long length, int advice) {
-        return (int) FADVISE.call(fd, position, length, advice);
+        return OptionalCall.FADVISE.isSafe()
+                ? (int) FADVISE.call(fd, position, length, advice)
+                : Errno.EPERM.number();
     }
 
     static int syncFileRange(int fd, long position, long length, int flags) {
-        return (int) SYNC_FILE_RANGE.call(fd, position, length, flags);
+        return OptionalCall.SYNC_FILE_RANGE.isSafe()
+                ? (int) SYNC_FILE_RANGE.call(fd, position, length, flags)
+                : CFunction.refuse();
     }
 
     static int statx(int fd, MemorySegment path, int flags, int mask, MemorySegment result) {
@@ -195,7 +204,9 @@ final class LinuxCalls {
     }
 
     static int mincore(long address, long length, MemorySegment result) {
-        return (int) MINCORE.callWith(result, address, length, result.address(), 0);
+        return OptionalCall.MINCORE.isSafe()
+                ? (int) MINCORE.callWith(result, address, length, result.address(), 0)
+                : CFunction.refuse();
     }
 
     static int getpagesize() {

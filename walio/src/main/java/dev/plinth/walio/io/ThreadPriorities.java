@@ -37,6 +37,9 @@ public final class ThreadPriorities {
 
     /** Like {@link #lower}, for the calling platform thread. Returns false if that has failed. */
     public static boolean lowerOwn(int steps) {
+        if (!OptionalCall.GETPRIORITY.isSafe()) {
+            return false;
+        }
         int nice = (int) CFunction.named("getpriority").call(PRIO_PROCESS, CALLING_THREAD, 0, 0);
         return setNice(CALLING_THREAD, nice + steps);
     }
@@ -58,6 +61,7 @@ public final class ThreadPriorities {
     }
 
     private static boolean setNice(int thread, int nice) {
-        return (int) CFunction.named("setpriority").call(PRIO_PROCESS, thread, nice, 0) == 0;
+        return OptionalCall.SETPRIORITY.isSafe()
+                && (int) CFunction.named("setpriority").call(PRIO_PROCESS, thread, nice, 0) == 0;
     }
 }

@@ -15,12 +15,6 @@ import java.util.List;
  * starves. It needs no privileges, and new threads inherit it. Kernels before 6.12 ignore it.
  */
 public final class TimeSlices {
-    private static final boolean AARCH64 = System.getProperty("os.arch").equals("aarch64");
-
-    // By number, because the C library has functions for them only since 2025.
-    private static final long SYS_SCHED_SETATTR = AARCH64 ? 274 : 314;
-    private static final long SYS_SCHED_GETATTR = AARCH64 ? 275 : 315;
-
     // The first version of struct sched_attr.
     private static final int ATTRIBUTES_BYTES = 48;
     private static final int POLICY = 4;
@@ -71,15 +65,19 @@ public final class TimeSlices {
                 return false;
             }
             attributes.set(JAVA_LONG, RUNTIME, nanos);
-            return call(SYS_SCHED_SETATTR, thread, attributes, 0);
+            return call(OptionalCall.SCHED_SETATTR, thread, attributes, 0);
         }
     }
 
     private static boolean read(int thread, MemorySegment attributes) {
-        return call(SYS_SCHED_GETATTR, thread, attributes, ATTRIBUTES_BYTES);
+        return call(OptionalCall.SCHED_GETATTR, thread, attributes, ATTRIBUTES_BYTES);
     }
 
-    private static boolean call(long number, long thread, MemorySegment attributes, long third) {
-        return SYSCALL.callWith(attributes, number, thread, attributes.address(), third) == 0;
+    /** Calls by number, because the C library has functions for these calls only since 2025. */
+    private static boolean call(
+            OptionalCall call, long thread, MemorySegment attributes, long third) {
+        return call.isSafe()
+                && SYSCALL.callWith(attributes, call.number, thread, attributes.address(), third)
+                        == 0;
     }
 }

@@ -26,6 +26,7 @@ public final class Sandbox {
     private static final int JUMP_IF_EQUAL = 0x15;
     private static final int RETURN = 0x06;
     private static final int FAIL = 0x0005_0000;
+    private static final int KILL = 0x8000_0000;
     private static final int ALLOW = 0x7fff_0000;
 
     /** Offsets of the call's number and first argument in {@code struct seccomp_data}. */
@@ -77,6 +78,14 @@ public final class Sandbox {
         add(LOAD, 0, NUMBER);
         add(JUMP_IF_EQUAL, 1, call.number);
         add(RETURN, 0, FAIL | errno.number());
+        return this;
+    }
+
+    /** Makes a call kill the process. */
+    Sandbox kill(OptionalCall call) {
+        add(LOAD, 0, NUMBER);
+        add(JUMP_IF_EQUAL, 1, call.number);
+        add(RETURN, 0, KILL);
         return this;
     }
 

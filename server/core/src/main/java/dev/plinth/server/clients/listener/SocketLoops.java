@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.listener;
 
 import dev.plinth.server.shared.sockets.ListeningSocket;
+import dev.plinth.walio.io.OptionalCall;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOption;
@@ -33,7 +34,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 
 /**
- * The event loops for sockets. Uses native epoll if its library can be loaded, otherwise NIO.
+ * The event loops for sockets. Uses native epoll if its library can be loaded and its system calls
+ * are allowed, otherwise NIO.
  *
  * @param serverChannel the matching type of listening socket
  * @param socketChannel the matching type of client socket
@@ -73,7 +75,7 @@ public record SocketLoops(
     public static SocketLoops open(int loops, boolean sharesPorts, UnaryOperator<Runnable> around) {
         ThreadFactory named = new DefaultThreadFactory("socket");
         ThreadFactory threads = work -> named.newThread(around.apply(work));
-        boolean epoll = Epoll.isAvailable();
+        boolean epoll = Epoll.isAvailable() && OptionalCall.TIMERFD_CREATE.isAllowed();
         IoHandlerFactory handlers = epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
         EventLoopGroup group = new BalancedLoops(loops, threads, handlers);
         return new SocketLoops(

@@ -1,0 +1,129 @@
+package dev.plinth.walio.io;
+
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The system calls that only tune the process, and that etcd does not make. A seccomp filter that
+ * was written for etcd may forbid them, and by default, systemd's filters kill the caller.
+ *
+ * <p>A process cannot read its filter. So if it has one, a child process makes each call first,
+ * once. The child shares our memory, which makes that take less than a millisecond. Any thread.
+ */
+public enum OptionalCall {
+    /** Lowers a thread's priority. */
+    SETPRIORITY(141, 140),
+    /** Reads a thread's priority. */
+    GETPRIORITY(140, 141),
+    /** Sets a thread's time slice. */
+    SCHED_SETATTR(314, 274),
+    /** Reads a thread's time slice. */
+    SCHED_GETATTR(315, 275),
+    /** Finds the pages that are cached. */
+    MINCORE(27, 232),
+    /** Drops pages from the cache. */
+    FADVISE(221, 223),
+    /** Starts writing pages before a sync. */
+    SYNC_FILE_RANGE(277, 84),
+    /** Creates the timer of an epoll loop. */
+    TIMERFD_CREATE(283, 85);
+
+    private static final int PR_GET_DUMPABLE = 3;
+    private static final int PR_SET_DUMPABLE = 4;
+    private static final int PR_GET_SECCOMP = 21;
+    private static final int CLONE_VM = 0x100;
+    private static final int CLONE_VFORK = 0x4000;
+
+    /** Waits for a child that sends no signal when it ends. */
+    private static final int WAIT_ALL = 0x4000_0000;
+
+    private static final int SIGNAL_MASK = 0x7f;
+    private static final int STACK_BYTES = 64 << 10;
+
+    /** Keeps the low bits of the stack's address from being a valid argument of any call. */
+    private static final int STACK_GAP = 256;
+
+    private static final CFunction PRCTL = CFunction.named("prctl");
+    private static final CFunction SYSCALL = CFunction.named("syscall");
+
+    final int number;
+
+    @SuppressWarnings("ImmutableEnumChecker") // The answer never changes, and is found on demand.
+    private volatile @Nullable Boolean isSafe;
+
+    OptionalCall(int x86, int arm) {
+        number = CFunction.AARCH64 ? arm : x86;
+    }
+
+    /** Whether the call neither kills the process nor is refused. */
+    public boolean isAllowed() {
+        // No call accepts -1, so an allowed one fails with another error.
+        return isSafe()
+                && SYSCALL.call(number, -1, 0, 0) < 0
+                && !LinuxCalls.isRefusal(CFunction.errno());
+    }
+
+    /** Whether the process survives the call, which may still fail. */
+    boolean isSafe() {
+        Boolean known = isSafe;
+        if (known == null) {
+            known = tryOut();
+            isSafe = known;
+        }
+        return known;
+    }
+
+    /** Finds the answer for the filter of the calling thread. */
+    boolean tryOut() {
+        if (prctl(PR_GET_SECCOMP, 0) == 0) {
+            return true;
+        }
+        // A killed child must not dump core. That would write our memory to a file, and before
+        // Linux 5.16, it would end all processes that share this memory.
+        synchronized (OptionalCall.class) {
+            boolean wasDumpable = prctl(PR_GET_DUMPABLE, 0) == 1;
+            try {
+                return prctl(PR_SET_DUMPABLE, 0) == 0 && childSurvives();
+            } finally {
+                if (wasDumpable) {
+                    var _ = prctl(PR_SET_DUMPABLE, 1);
+                }
+            }
+        }
+    }
+
+    /**
+     * The child cannot run Java. It runs only the C library's {@code syscall(number)}, and exits.
+     * The call's first two arguments are what {@code clone} has left in the registers: the address
+     * of the stack, and 0. So the call fails, and has no effect.
+     */
+    private boolean childSurvives() {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment stack = arena.allocate(STACK_BYTES, STACK_BYTES);
+            long top = stack.address() + STACK_BYTES - STACK_GAP;
+            long function = SYSCALL.address().address();
+            int child =
+                    (int)
+                            CFunction.named("clone")
+                                    .callWith(stack, function, top, CLONE_VM | CLONE_VFORK, number);
+            if (child < 0) {
+                return false;
+            }
+            MemorySegment status = arena.allocate(JAVA_INT);
+            CFunction waitpid = CFunction.named("waitpid");
+            while ((int) waitpid.callWith(status, child, status.address(), WAIT_ALL, 0) < 0) {
+                if (CFunction.errno() != Errno.EINTR.number()) {
+                    return false;
+                }
+            }
+            return (status.get(JAVA_INT, 0) & SIGNAL_MASK) == 0;
+        }
+    }
+
+    private static int prctl(int option, int value) {
+        return (int) PRCTL.call(option, value, 0, 0);
+    }
+}
