@@ -331,11 +331,13 @@ public final class PageFile implements AutoCloseable {
 
     /**
      * Reads the whole file into the page cache, in order. That is faster than following the trees.
+     * Replaces the mapping, so call it before anything keeps a page.
      */
     public void preload() throws IOException {
-        Mapping loaded = file.map(0, mapping.segment().byteSize(), true);
-        mappings.add(loaded);
-        mapping = loaded;
+        long length = mapping.segment().byteSize();
+        mappings.removeLast().close();
+        mapping = file.map(0, length, true);
+        mappings.add(mapping);
     }
 
     public MetaPages readMetas() throws IOException {

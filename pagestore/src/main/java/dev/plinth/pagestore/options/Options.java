@@ -1,5 +1,6 @@
 package dev.plinth.pagestore.options;
 
+import dev.plinth.walio.io.AddressSpace;
 import dev.plinth.walio.io.SystemClock;
 import java.util.function.Consumer;
 
@@ -98,10 +99,10 @@ public record Options(
                 LockWait.forever(new SystemClock()));
     }
 
-    /** The options that etcd uses for its database. */
+    /** The options that etcd uses for its database. Maps less if the address space is limited. */
     public static Options etcd() {
         return defaults()
-                .withInitialMapBytes(ETCD_MAP_BYTES)
+                .withInitialMapBytes(AddressSpace.affordableBytes(ETCD_MAP_BYTES))
                 .withPopulate(true)
                 .withFreelist(FreelistKind.BITMAP)
                 .withPersistFreelist(false);

@@ -356,7 +356,12 @@ final class LinuxFile implements DiskFile {
         int flags = LinuxCalls.MAP_SHARED | (populate ? LinuxCalls.MAP_POPULATE : 0);
         long address = LinuxCalls.mmap(length, LinuxCalls.PROT_READ, flags, fd(), position);
         if (address == LinuxCalls.MAP_FAILED) {
-            throw failure("mmap", LinuxCalls.errno(), length, position);
+            int errno = LinuxCalls.errno();
+            if (errno == Errno.ENOMEM.number()) {
+                throw new PosixException(
+                        "mmap", path, errno, length + " bytes" + AddressSpace.advice());
+            }
+            throw failure("mmap", errno, length, position);
         }
         return new LinuxMapping(path, address, length, reads);
     }
