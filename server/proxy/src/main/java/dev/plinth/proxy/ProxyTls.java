@@ -1,6 +1,7 @@
 package dev.plinth.proxy;
 
 import dev.plinth.client.engine.TlsFiles;
+import dev.plinth.server.files.CredentialFiles;
 import dev.plinth.server.pem.PemException;
 import dev.plinth.server.pem.PemKeys;
 import dev.plinth.server.shared.config.TlsSettings;
@@ -13,7 +14,6 @@ import dev.plinth.server.x509.RefusedCertificate;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.client.TlsFlags;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
@@ -108,7 +108,7 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
     private static void requireNobody(String certificate) throws TlsException {
         try {
             X509Certificate shown =
-                    PemKeys.certificates(Files.readAllBytes(Path.of(certificate))).getFirst();
+                    PemKeys.certificates(CredentialFiles.read(Path.of(certificate))).getFirst();
             String name = CertificateNames.of(shown).common();
             if (!name.isEmpty()) {
                 throw new TlsException(

@@ -3,6 +3,7 @@ package dev.plinth.proxy;
 import dev.plinth.client.engine.EventLoops;
 import dev.plinth.server.boot.discovery.DiscoveryException;
 import dev.plinth.server.boot.discovery.SrvClients;
+import dev.plinth.server.files.CredentialFiles;
 import dev.plinth.server.outbound.Connector;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.Routes;
@@ -16,7 +17,6 @@ import dev.plinth.tools.cli.ToolFailure;
 import io.netty.channel.Channel;
 import io.netty.util.concurrent.Future;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -91,7 +91,7 @@ final class ServerDiscovery {
             List<SrvClients.Server> found, String authorities, List<String> refusals) {
         if (!authorities.isEmpty()) {
             try {
-                var _ = PemKeys.certificates(Files.readAllBytes(Path.of(authorities)));
+                var _ = PemKeys.certificates(CredentialFiles.read(Path.of(authorities)));
             } catch (IOException | PemException e) {
                 refusals.add("cannot read authorities " + authorities + ": " + e.getMessage());
                 return List.of();

@@ -76,7 +76,7 @@ public final class LinuxSystemView implements SystemView {
 
     @Override
     public Path existing(Path path) throws IOException {
-        Path candidate = path.toAbsolutePath().normalize();
+        Path candidate = path.toAbsolutePath();
         while (!Files.exists(candidate)) {
             Path parent = candidate.getParent();
             if (parent == null) {

@@ -8,6 +8,7 @@ import static java.lang.foreign.ValueLayout.JAVA_SHORT;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -87,7 +88,17 @@ public final class LinuxDisk implements Disk {
 
     @Override
     public void syncDirectory(Path path) throws IOException {
-        int fd = descriptor(path, LinuxCalls.O_DIRECTORY | LinuxCalls.O_CLOEXEC, 0);
+        int fd;
+        try {
+            fd = descriptor(path, LinuxCalls.O_DIRECTORY | LinuxCalls.O_CLOEXEC, 0);
+        } catch (PosixException e) {
+            if (e.errno() != Errno.EACCES) {
+                throw e;
+            }
+            // We may write to this directory but not read it, so fsync cannot get a descriptor.
+            LinuxCalls.sync();
+            return;
+        }
         try (LinuxFile directory = new LinuxFile(path, fd, false)) {
             directory.fsync();
         }
@@ -216,8 +227,22 @@ public final class LinuxDisk implements Disk {
                 alignmentKnown ? buffer.get(JAVA_INT, 156) : -1);
     }
 
+    /**
+     * The bytes of a path. One that comes from a link or a listing may not be UTF-8. Its text then
+     * has replacement characters and names another file, but its URI has the exact bytes.
+     */
+    private static byte[] bytes(Path path) {
+        String text = path.toString();
+        if (text.indexOf('\uFFFD') < 0) {
+            return text.getBytes(StandardCharsets.UTF_8);
+        }
+        String escaped = path.toUri().getRawPath().replace("+", "%2B");
+        return URLDecoder.decode(escaped, StandardCharsets.ISO_8859_1)
+                .getBytes(StandardCharsets.ISO_8859_1);
+    }
+
     private static MemorySegment cString(Arena arena, Path path) {
-        byte[] name = path.toString().getBytes(StandardCharsets.UTF_8);
+        byte[] name = bytes(path);
         MemorySegment segment = arena.allocate(name.length + 1L);
         MemorySegment.copy(name, 0, segment, JAVA_BYTE, 0, name.length);
         return segment;

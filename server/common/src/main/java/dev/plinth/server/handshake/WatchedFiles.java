@@ -1,8 +1,8 @@
 package dev.plinth.server.handshake;
 
+import dev.plinth.server.files.CredentialFiles;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.Instant;
@@ -68,7 +68,7 @@ final class WatchedFiles<T> {
         byte[][] contents = new byte[paths.size()][];
         for (int i = 0; i < contents.length; i++) {
             try {
-                contents[i] = Files.readAllBytes(paths.get(i));
+                contents[i] = CredentialFiles.read(paths.get(i));
             } catch (FileSystemException e) {
                 throw e;
             } catch (IOException e) {

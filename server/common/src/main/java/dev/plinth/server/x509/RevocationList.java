@@ -1,9 +1,9 @@
 package dev.plinth.server.x509;
 
+import dev.plinth.server.files.CredentialFiles;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.math.BigInteger;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.CRLException;
 import java.security.cert.Certificate;
@@ -44,7 +44,7 @@ public record RevocationList(Path file) {
         try {
             return (X509CRL)
                     CertificateFactory.getInstance("X.509")
-                            .generateCRL(new ByteArrayInputStream(Files.readAllBytes(file)));
+                            .generateCRL(new ByteArrayInputStream(CredentialFiles.read(file)));
         } catch (IOException | CRLException e) {
             throw new CertificateException("cannot read revocation list " + file + ": " + e, e);
         }

@@ -1,9 +1,9 @@
 package dev.plinth.server.x509;
 
+import dev.plinth.server.files.CredentialFiles;
 import dev.plinth.server.pem.PemException;
 import dev.plinth.server.pem.PemKeys;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
@@ -59,7 +59,7 @@ final class SystemAuthorities {
         String chosen = System.getenv("SSL_CERT_FILE");
         for (String bundle : chosen == null || chosen.isEmpty() ? BUNDLES : List.of(chosen)) {
             try {
-                return PemKeys.certificates(Files.readAllBytes(Path.of(bundle)));
+                return PemKeys.certificates(CredentialFiles.read(Path.of(bundle)));
             } catch (IOException | PemException _) {
                 // Another distribution.
             }

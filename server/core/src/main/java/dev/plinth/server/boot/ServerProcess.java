@@ -19,6 +19,7 @@ import dev.plinth.server.shared.config.FlagHelp;
 import dev.plinth.server.shared.config.FlagParser;
 import dev.plinth.server.shared.config.FlagTable;
 import dev.plinth.server.shared.config.FlagValues;
+import dev.plinth.server.shared.config.PathEncoding;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.lifecycle.StartException;
@@ -113,10 +114,12 @@ final class ServerProcess {
         String file = values.configFile(environment);
         if (file.isEmpty()) {
             List<Environment.Note> notes = Environment.apply(environment, values);
+            PathEncoding.check(values);
             ServerConfig config = advertised(values);
             notes.forEach(this::tell);
             return config;
         }
+        PathEncoding.check("config-file", file);
         byte[] text;
         try {
             text = Files.readAllBytes(Path.of(file));

@@ -1,5 +1,6 @@
 package dev.plinth.keyspaces.admin;
 
+import dev.plinth.server.files.CredentialFiles;
 import dev.plinth.server.insight.Diagnosis;
 import dev.plinth.server.insight.Diagnosis.Severity;
 import dev.plinth.server.pem.PemException;
@@ -11,7 +12,6 @@ import dev.plinth.server.shared.observe.SafeText;
 import dev.plinth.server.x509.CertificateNames;
 import dev.plinth.server.x509.RefusedCertificate;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
@@ -109,7 +109,7 @@ record Certificates(ServerConfig config) {
 
     private static List<X509Certificate> read(Path file) throws IOException {
         try {
-            List<X509Certificate> found = PemKeys.certificates(Files.readAllBytes(file));
+            List<X509Certificate> found = PemKeys.certificates(CredentialFiles.read(file));
             if (found.isEmpty()) {
                 throw new IOException("it has no certificate");
             }

@@ -3,6 +3,7 @@ package dev.plinth.tools.bolt;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
 import dev.plinth.tools.text.Console;
+import dev.plinth.tools.text.ProcessWords;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.io.BufferedOutputStream;
@@ -41,7 +42,7 @@ public final class BoltTool {
                         err,
                         new SystemClock(),
                         RandomGenerator.getDefault());
-        System.exit(run(context, List.of(words)));
+        System.exit(run(context, ProcessWords.of(words)));
     }
 
     public static int run(BoltContext context, List<String> words) {

@@ -3,6 +3,7 @@ package dev.plinth.tools.bolt;
 import dev.plinth.pagestore.format.KeyText;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.GoText;
+import dev.plinth.tools.text.RawText;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -54,7 +55,7 @@ final class ByteFormat {
     /** Parses a key on the command line, which has the named format. */
     static byte[] parse(String text, String name) throws CommandFailure {
         return switch (name) {
-            case "ascii-encoded" -> text.getBytes(StandardCharsets.UTF_8);
+            case "ascii-encoded" -> RawText.encode(text);
             case "hex" -> parseHex(text);
             default -> throw new CommandFailure("parseBytes: unsupported format: " + name);
         };

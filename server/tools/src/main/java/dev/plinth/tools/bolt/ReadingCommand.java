@@ -6,7 +6,7 @@ import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
-import java.nio.charset.StandardCharsets;
+import dev.plinth.tools.text.RawText;
 import java.util.List;
 
 /** A command that reads a bucket of a database opened for reading. */
@@ -27,7 +27,7 @@ abstract class ReadingCommand extends BoltCommand {
                 ReadTransaction transaction = database.beginRead()) {
             Bucket bucket = transaction.root();
             for (String name : names) {
-                bucket = bucket.bucket(name.getBytes(StandardCharsets.UTF_8));
+                bucket = bucket.bucket(RawText.encode(name));
                 if (bucket == null) {
                     throw new CommandFailure("bucket not found");
                 }

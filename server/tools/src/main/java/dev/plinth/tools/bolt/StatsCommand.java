@@ -10,7 +10,7 @@ import dev.plinth.pagestore.options.Options;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
-import java.nio.charset.StandardCharsets;
+import dev.plinth.tools.text.RawText;
 import java.util.Arrays;
 
 /** {@code stats}: prints the pages, bytes and keys of the top-level buckets with a given prefix. */
@@ -59,8 +59,7 @@ final class StatsCommand extends BoltCommand {
 
     @Override
     void execute() throws CommandFailure {
-        byte[] prefix =
-                (arguments().size() > 1 ? argument(1) : "").getBytes(StandardCharsets.UTF_8);
+        byte[] prefix = RawText.encode(arguments().size() > 1 ? argument(1) : "");
         // Like bbolt, also loads the list of free pages, although the statistics do not need it.
         Options options =
                 Options.defaults()

@@ -1,7 +1,9 @@
 package dev.plinth.tools.cli;
 
 import dev.plinth.server.secrets.Secrets;
+import dev.plinth.server.shared.config.PathEncoding;
 import dev.plinth.tools.text.Console;
+import java.nio.file.InvalidPathException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -71,6 +73,8 @@ public final class CommandLine {
             return failed(e);
         } catch (CommandFailure e) {
             return refused(command, e);
+        } catch (InvalidPathException e) {
+            return failed(ToolFailure.error(PathEncoding.refusal(e.getInput())));
         } finally {
             console.flush();
         }

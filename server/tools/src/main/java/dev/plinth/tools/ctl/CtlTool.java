@@ -34,7 +34,7 @@ public final class CtlTool {
         int code =
                 run(
                         console,
-                        System.getenv(),
+                        ProcessWords.environment(),
                         Path.of(""),
                         new ProcessSignals(),
                         ProcessWords.of(words));

@@ -2,6 +2,7 @@ package dev.plinth.tools.ctl;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.plinth.server.files.CredentialFiles;
 import dev.plinth.server.x509.Authorities;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.tools.cli.ToolFailure;
@@ -54,7 +55,7 @@ final class TlsFileCheck {
         }
         Path path = Path.of(file);
         try {
-            return Files.readAllBytes(path);
+            return CredentialFiles.readOnce(path);
         } catch (IOException e) {
             String operation = Files.isDirectory(path) ? "read" : "open";
             throw ToolFailure.arguments(FileErrors.text(operation, path, e));

@@ -4,6 +4,7 @@ import com.google.protobuf.MessageLite;
 import dev.plinth.client.engine.EngineSettings;
 import dev.plinth.client.engine.Shortcut;
 import dev.plinth.client.engine.TlsFiles;
+import dev.plinth.server.files.CredentialFiles;
 import dev.plinth.server.handshake.TlsEngine;
 import dev.plinth.server.handshake.TlsProfile;
 import dev.plinth.server.handshake.Verifier;
@@ -21,7 +22,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.InstantSource;
@@ -113,9 +113,9 @@ public final class DirectCalls implements Shortcut {
                 ? null
                 : Identity.parse(
                         certificate,
-                        Files.readAllBytes(certificate),
+                        CredentialFiles.read(certificate),
                         key,
-                        Files.readAllBytes(key),
+                        CredentialFiles.read(key),
                         NativeTls::accepts);
     }
 
@@ -128,7 +128,7 @@ public final class DirectCalls implements Shortcut {
         return new Verifier(
                 file == null
                         ? Authorities.SYSTEM
-                        : Authorities.parse(file, Files.readAllBytes(file)),
+                        : Authorities.parse(file, CredentialFiles.read(file)),
                 TlsProfile.Trust.in(file),
                 InstantSource.system());
     }

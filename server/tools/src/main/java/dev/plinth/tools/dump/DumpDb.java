@@ -3,6 +3,7 @@ package dev.plinth.tools.dump;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
 import dev.plinth.tools.text.Console;
+import dev.plinth.tools.text.ProcessWords;
 import java.io.InputStream;
 import java.util.List;
 
@@ -15,7 +16,7 @@ public final class DumpDb {
 
     /** Runs the command and ends the process with exit code 0, or 1 after an error. */
     public static void main(String[] words) {
-        System.exit(run(DumpContext.ofProcess(), List.of(words)));
+        System.exit(run(DumpContext.ofProcess(), ProcessWords.of(words)));
     }
 
     public static int run(DumpContext context, List<String> words) {

@@ -5,6 +5,7 @@ import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.server.files.DataDirPath;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
@@ -22,7 +23,7 @@ import java.util.Locale;
 abstract class DumpDbCommand extends ToolCommand {
     private static final String FILE_SUFFIX = "db";
     private static final Flag TIMEOUT =
-            Flag.duration(
+            Flag.goDuration(
                     "timeout",
                     "10s",
                     "Time to wait to obtain a file lock on db file, 0 to block indefinitely");
@@ -71,7 +72,7 @@ abstract class DumpDbCommand extends ToolCommand {
         Path path =
                 named.endsWith(FILE_SUFFIX)
                         ? Path.of(named)
-                        : Path.of(named, "member", "snap", FILE_SUFFIX);
+                        : DataDirPath.locate(Path.of(named)).resolve("member", "snap", FILE_SUFFIX);
         Path file = context.directory().resolve(path);
         if (!context.disk().exists(file)) {
             throw new CommandFailure(GoText.quote(path.toString()) + " does not exist");

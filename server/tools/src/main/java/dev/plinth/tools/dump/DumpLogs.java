@@ -4,15 +4,18 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
 import dev.plinth.raft.ConfState;
 import dev.plinth.raft.RaftDecodeException;
+import dev.plinth.server.files.DataDirPath;
 import dev.plinth.server.shared.config.FlagException;
 import dev.plinth.server.shared.config.FlagParser;
 import dev.plinth.server.shared.config.FlagSyntax;
 import dev.plinth.server.shared.config.FlagTable;
 import dev.plinth.server.shared.config.FlagValues;
 import dev.plinth.server.shared.config.GoFlag;
+import dev.plinth.server.shared.config.PathEncoding;
 import dev.plinth.server.state.cluster.ConfStateJson;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.GoText;
+import dev.plinth.tools.text.ProcessWords;
 import dev.plinth.walio.LogEntry;
 import dev.plinth.walio.LogState;
 import dev.plinth.walio.Replay;
@@ -24,6 +27,7 @@ import dev.plinth.walio.snap.SnapshotFile;
 import dev.plinth.walio.snap.SnapshotFileException;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
@@ -87,7 +91,7 @@ public final class DumpLogs {
      * for invalid flags.
      */
     public static void main(String[] words) {
-        System.exit(run(DumpContext.ofProcess(), List.of(words)));
+        System.exit(run(DumpContext.ofProcess(), ProcessWords.of(words)));
     }
 
     public static int run(DumpContext context, List<String> words) {
@@ -109,6 +113,9 @@ public final class DumpLogs {
         } catch (CommandFailure e) {
             context.out().flush();
             context.log(String.valueOf(e.getMessage()));
+            return 1;
+        } catch (InvalidPathException e) {
+            context.log(PathEncoding.refusal(e.getInput()));
             return 1;
         } finally {
             context.out().flush();
@@ -143,7 +150,14 @@ public final class DumpLogs {
         if (!flags.text(SNAP).isEmpty() && unsigned(START) != 0) {
             throw new CommandFailure("start-snap and start-index flags cannot be used together.");
         }
-        Path member = context.directory().resolve(arguments.getFirst()).resolve("member");
+        Path member;
+        try {
+            member =
+                    DataDirPath.locate(context.directory().resolve(arguments.getFirst()))
+                            .resolve("member");
+        } catch (IOException e) {
+            throw new CommandFailure(String.valueOf(e.getMessage()));
+        }
         Path wal =
                 flags.text(WAL).isEmpty()
                         ? member.resolve("wal")

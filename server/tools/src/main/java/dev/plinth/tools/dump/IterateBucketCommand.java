@@ -1,13 +1,12 @@
 package dev.plinth.tools.dump;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Cursor;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
+import dev.plinth.tools.text.RawText;
 import java.io.IOException;
 import java.lang.foreign.ValueLayout;
 
@@ -33,7 +32,7 @@ final class IterateBucketCommand extends DumpDbCommand {
     void dump() throws CommandFailure, IOException {
         long most = flags().number("limit");
         read(transaction -> {
-            Bucket bucket = transaction.root().bucket(argument(1).getBytes(UTF_8));
+            Bucket bucket = transaction.root().bucket(RawText.encode(argument(1)));
             if (bucket == null) {
                 throw new CommandFailure("got nil bucket for " + argument(1));
             }

@@ -5,10 +5,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 
 /**
- * The command-line arguments of this process, byte for byte. The virtual machine decodes them with
+ * The arguments and variables of this process, byte for byte. The virtual machine decodes them with
  * the locale's charset, which loses other bytes: under the C locale, a key in UTF-8 would turn into
  * a different key.
  */
@@ -25,6 +27,32 @@ public final class ProcessWords {
             return all.subList(all.size() - decoded.length, all.size());
         } catch (IOException | IndexOutOfBoundsException _) {
             return List.of(decoded);
+        }
+    }
+
+    /** Returns the variables of this process, decoded by {@link RawText}. */
+    public static Map<String, String> environment() {
+        Map<String, String> decoded = System.getenv();
+        for (Map.Entry<String, String> variable : decoded.entrySet()) {
+            if (variable.getKey().contains("\uFFFD") || variable.getValue().contains("\uFFFD")) {
+                return rawEnvironment(decoded);
+            }
+        }
+        return decoded;
+    }
+
+    private static Map<String, String> rawEnvironment(Map<String, String> decoded) {
+        Map<String, String> environment = new LinkedHashMap<>();
+        try {
+            for (String variable : split(Files.readAllBytes(Path.of("/proc/self/environ")))) {
+                int equals = variable.indexOf('=');
+                if (equals > 0) {
+                    environment.put(variable.substring(0, equals), variable.substring(equals + 1));
+                }
+            }
+            return environment;
+        } catch (IOException _) {
+            return decoded;
         }
     }
 

@@ -1,7 +1,9 @@
 package dev.plinth.tools.text;
 
+import dev.plinth.walio.io.LinuxDisk;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -64,6 +66,9 @@ public final class SnapshotFile implements AutoCloseable {
         if (folder != null) {
             try (FileChannel parent = FileChannel.open(folder, StandardOpenOption.READ)) {
                 parent.force(true);
+            } catch (AccessDeniedException _) {
+                // A folder that we may not read. This way needs native calls, which start slowly.
+                new LinuxDisk().syncDirectory(folder);
             }
         }
     }

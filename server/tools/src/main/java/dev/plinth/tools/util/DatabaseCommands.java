@@ -46,14 +46,14 @@ record DatabaseCommands(UtilContext context) {
 
     private void runDefrag(ParsedFlags flags) throws ToolFailure {
         String name = flags.text("data-dir");
-        Path file = database(context.path(name));
+        Path file = database(context.dataDir(name));
         String reason;
         if (!Files.exists(file)) {
             reason = FileErrors.text("stat", file, new NoSuchFileException(file.toString()));
         } else {
             try {
                 rewrite(file, flags);
-                MainStoreNote.ofDirectory(context.path(name), context.console(), "--data-dir");
+                MainStoreNote.ofDirectory(context.dataDir(name), context.console(), "--data-dir");
                 return;
             } catch (DatabaseException | IOException e) {
                 reason = String.valueOf(e.getMessage());

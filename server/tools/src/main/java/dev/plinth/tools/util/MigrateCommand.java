@@ -53,7 +53,7 @@ final class MigrateCommand {
 
     private void run(ParsedFlags flags) throws ToolFailure {
         StorageVersion target = target(flags.text("target-version"));
-        Path data = context.path(flags.text("data-dir"));
+        Path data = context.dataDir(flags.text("data-dir"));
         Path file = context.requireFile(DatabaseCommands.database(data).toString());
         MainStoreNote.ofDirectory(data, context.console(), "--data-dir");
         try (Backend backend = context.openBackend(file, flags)) {

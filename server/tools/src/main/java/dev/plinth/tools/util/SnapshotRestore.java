@@ -178,7 +178,7 @@ record SnapshotRestore(UtilContext context) {
         CompatVersion compat = UtilContext.compat(flags);
         RestoredCluster cluster = RestoredCluster.of(flags);
         String dataName = flags.text("data-dir");
-        Path data = context.path(dataName.isEmpty() ? flags.text("name") + ".etcd" : dataName);
+        Path data = context.dataDir(dataName.isEmpty() ? flags.text("name") + ".etcd" : dataName);
         Path walDir = flags.text("wal-dir").isEmpty() ? null : context.path(flags.text("wal-dir"));
         DataDir dir = new DataDir(context.disk(), data, walDir, context.log());
         Object[] places = places(flags, from);

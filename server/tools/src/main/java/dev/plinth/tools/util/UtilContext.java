@@ -7,6 +7,7 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.server.files.DataDirPath;
 import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.LogLevel;
@@ -58,6 +59,15 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
 
     Path path(String name) {
         return directory.resolve(name);
+    }
+
+    /** Resolves a data directory to the place where a member looks for it. */
+    Path dataDir(String name) throws ToolFailure {
+        try {
+            return DataDirPath.locate(path(name));
+        } catch (IOException e) {
+            throw ToolFailure.error(FileErrors.text(e));
+        }
     }
 
     /** Resolves a path. Fails like {@code stat} if the file does not exist. */

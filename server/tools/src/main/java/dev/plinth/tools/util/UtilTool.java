@@ -27,7 +27,7 @@ public final class UtilTool {
                                     "simple",
                                     "set the output format (fields, json, protobuf, simple, table)")
                             .withShorthand("w"),
-                    Flag.duration(
+                    Flag.goDuration(
                             "timeout",
                             "10s",
                             "time to wait for the lock of the database file; 0 waits forever"),
@@ -50,7 +50,7 @@ public final class UtilTool {
                         new SystemClock(),
                         Path.of(""),
                         console,
-                        System.getenv(),
+                        ProcessWords.environment(),
                         ProcessWords.of(words));
         Runtime.getRuntime().halt(code);
     }

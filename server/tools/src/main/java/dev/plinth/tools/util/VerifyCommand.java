@@ -45,7 +45,7 @@ record VerifyCommand(UtilContext context) {
     }
 
     private void run(ParsedFlags flags) throws ToolFailure {
-        Path data = context.path(flags.text("data-dir"));
+        Path data = context.dataDir(flags.text("data-dir"));
         Path folder =
                 flags.text("wal-dir").isEmpty()
                         ? data.resolve("member").resolve("wal")

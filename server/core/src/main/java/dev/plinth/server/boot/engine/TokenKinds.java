@@ -1,5 +1,6 @@
 package dev.plinth.server.boot.engine;
 
+import dev.plinth.server.files.CredentialFiles;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
@@ -73,7 +74,7 @@ final class TokenKinds {
             if (Files.size(file) > KEY_BYTES_MAX) {
                 throw new JwtException("key file " + path + " is larger than a key can be");
             }
-            return Files.readAllBytes(file);
+            return CredentialFiles.read(file);
         } catch (IOException | InvalidPathException e) {
             throw new JwtException("key file " + path + " cannot be read: " + e.getMessage(), e);
         }

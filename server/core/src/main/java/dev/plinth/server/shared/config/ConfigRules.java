@@ -2,7 +2,9 @@ package dev.plinth.server.shared.config;
 
 import static dev.plinth.server.shared.config.ConfigException.refuseIf;
 
+import dev.plinth.server.files.DataDirPath;
 import dev.plinth.server.shared.config.FeatureGates.Gate;
+import java.io.IOException;
 import java.math.BigInteger;
 import java.net.InetAddress;
 import java.nio.file.Path;
@@ -91,15 +93,18 @@ public final class ConfigRules {
                 flags);
     }
 
-    private ServerConfig.Identity identity() {
+    private ServerConfig.Identity identity() throws ConfigException {
         String name = flags.text("name");
         String dataDir = flags.text("data-dir");
-
-        return new ServerConfig.Identity(
-                name,
-                Path.of(dataDir.isEmpty() ? name + ".etcd" : dataDir),
-                flags.path("wal-dir"),
-                dataDir.isEmpty());
+        try {
+            return new ServerConfig.Identity(
+                    name,
+                    DataDirPath.locate(Path.of(dataDir.isEmpty() ? name + ".etcd" : dataDir)),
+                    flags.path("wal-dir"),
+                    dataDir.isEmpty());
+        } catch (IOException e) {
+            throw new ConfigException(String.valueOf(e.getMessage()));
+        }
     }
 
     private ServerConfig.LogConfig log() throws ConfigException {

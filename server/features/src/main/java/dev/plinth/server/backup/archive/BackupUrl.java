@@ -3,6 +3,7 @@ package dev.plinth.server.backup.archive;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.plinth.server.outbound.ProxyVariables;
+import dev.plinth.server.shared.config.PathEncoding;
 import java.io.IOException;
 import java.net.URLDecoder;
 import java.nio.file.InvalidPathException;
@@ -41,7 +42,11 @@ public final class BackupUrl {
                     "expected file:///DIRECTORY, with three slashes, or s3://BUCKET/PREFIX");
         }
         try {
-            return new FileTarget(Path.of(decode(url.substring(FILE.length()))), reserve);
+            String path = decode(url.substring(FILE.length()));
+            if (path.contains("\uFFFD") && !url.matches("(?is).*(\uFFFD|%EF%BF%BD).*")) {
+                throw new IOException(PathEncoding.refusal(path));
+            }
+            return new FileTarget(Path.of(path), reserve);
         } catch (InvalidPathException e) {
             throw new IOException(e.getReason(), e);
         }

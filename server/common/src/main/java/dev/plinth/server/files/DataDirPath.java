@@ -1,0 +1,38 @@
+package dev.plinth.server.files;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * Finds a data directory whose path has {@code ..} after a symbolic link. For Linux, {@code
+ * link/../data} is next to the link's target. etcd removes {@code link/..} from the text instead,
+ * and so keeps its files next to the link. A member that looked in the wrong place would start
+ * without data.
+ */
+public final class DataDirPath {
+    private DataDirPath() {}
+
+    /**
+     * Returns the place that has a member's files, and etcd's place if neither has any.
+     *
+     * @throws IOException if each of them has a member
+     */
+    public static Path locate(Path given) throws IOException {
+        if (!given.toString().contains("..")) {
+            return given;
+        }
+        Path cleaned = given.normalize().toString().isEmpty() ? Path.of(".") : given.normalize();
+        Path member = given.resolve("member");
+        if (!Files.isDirectory(member)) {
+            return cleaned;
+        }
+        Path other = cleaned.resolve("member");
+        if (Files.isDirectory(other) && !Files.isSameFile(member, other)) {
+            throw new IOException(
+                    "the data directory %s may mean %s or %s, and both have a member; name one of them without \"..\""
+                            .formatted(given, given.toRealPath(), cleaned.toRealPath()));
+        }
+        return given;
+    }
+}
