@@ -60,10 +60,14 @@ is_complete() {
 # Starts the program if the cache folder $1 has this release. The program inherits a shared lock on the release, which
 # tells remove_old and systemd-tmpfiles that it is in use.
 start_from() {
-  [ -r "$1/$release/files" ] && choose "$1" && is_private && command exec 7<"$cache/$release" || return
-  flock -s -w 2 7 2>/dev/null || true
+  # The user may have passed a file as /dev/fd/7.
+  for held in 7 6 5 4 3 9; do
+    [ -e /proc/self/fd/$held ] || break
+  done
+  [ -r "$1/$release/files" ] && choose "$1" && is_private && eval "command exec $held<\"\$cache/\$release\"" || return
+  flock -s -w 2 $held 2>/dev/null || true
   is_complete && [ -x "$cache/$release/bin/$program" ] && return
-  exec 7<&-
+  eval "exec $held<&-"
   return 1
 }
 

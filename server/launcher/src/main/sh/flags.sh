@@ -1,59 +1,13 @@
 # shellcheck shell=sh disable=SC2154  # the launcher sets dist, java_version, scripts and system_root
 # The part of the launcher that chooses the JVM's flags.
 
-# The user's options, in the order in which the JVM reads them, with the contents of the files that they name.
-user_options=" "
-# shellcheck disable=SC2086  # split the options into words
-for option in ${JAVA_TOOL_OPTIONS:-} ${JDK_JAVA_OPTIONS:-} ${PLINTH_JAVA_OPTS:-} ${_JAVA_OPTIONS:-}; do
-  case $option in
-    @*) option=$(sed 's/#.*//' "${option#@}" 2>/dev/null | tr -s '[:space:]' ' ') ;;
-    -XX:VMOptionsFile=*) option=$(tr -s '[:space:]' ' ' 2>/dev/null <"${option#*=}" || true) ;;
-  esac
-  user_options="$user_options$option "
-done
+# shellcheck source=server/launcher/src/main/sh/options.sh
+. "$scripts/options.sh"
+# shellcheck source=server/launcher/src/main/sh/limits.sh
+. "$scripts/limits.sh"
+find_cgroup_limits "$system_root"
 
-# Whether one of the user's options begins with one of the arguments.
-user_sets() {
-  for beginning in "$@"; do
-    case $user_options in *[\ \"\']"$beginning"*) return 0 ;; esac
-  done
-  return 1
-}
-
-user_sets_collector() {
-  user_sets -XX:+UseSerialGC -XX:+UseParallelGC -XX:+UseG1GC -XX:+UseZGC -XX:+UseShenandoahGC -XX:+UseEpsilonGC \
-    -XX:-UseSerialGC
-}
-
-# Sets "value" to the rest of the user's last option that begins with $1 or $2. Fails if there is none.
-user_value() {
-  value=
-  for option in $user_options; do
-    option=${option#[\"\']}
-    case $option in
-      "$1"*) value=${option#"$1"} ;;
-      "${2:-$1}"*) value=${option#"$2"} ;;
-    esac
-  done
-  value=${value%[\"\']}
-  [ -n "$value" ]
-}
-
-# The same for a size such as 2g, which it converts to MiB. The JVM reports sizes that are not valid.
-user_mib() {
-  user_value "$@" || return 1
-  case ${value%[kKmMgGtT]} in '' | 0* | *[!0-9]*) return 1 ;; esac
-  case $value in
-    *[kK]) value=$((${value%?} >> 10)) ;;
-    *[mM]) value=${value%?} ;;
-    *[gG]) value=$((${value%?} << 10)) ;;
-    *[tT]) value=$((${value%?} << 20)) ;;
-    *) value=$((value >> 20)) ;;
-  esac
-}
-
-# Prints its arguments, except for the flags that the user sets too. Ours would override those in JAVA_TOOL_OPTIONS and
-# JDK_JAVA_OPTIONS, and the JVM does not start with two collectors.
+# Prints its arguments, except for the flags that the user sets too. The JVM does not start with two collectors.
 defaults() {
   for flag in "$@"; do
     case $flag in
@@ -79,15 +33,33 @@ libraries() {
 #
 # ArchiveRelocationMode=0 maps the file at the address for which it was made. At a random address, the JVM would have to
 # change every page of it, which takes 20 MB of memory in each process.
+#
+# The JVM does not start if it gets an AOT cache together with an option for class archives.
 archive_flags() {
-  if [ -f "$dist/lib/$1.aot" ] && libraries 2>/dev/null | cmp -s - "$dist/lib/$1.aot.libraries"; then
+  if user_sets -XX:SharedArchiveFile -XX:AOTCache -XX:AOTMode -XX:AOTConfiguration -Xshare:off; then
+    return
+  elif [ -f "$dist/lib/$1.aot" ] && ! user_sets -Xshare -XX:ArchiveClassesAtExit -XX:DumpLoadedClassList &&
+    libraries 2>/dev/null | cmp -s - "$dist/lib/$1.aot.libraries"; then
     archive="-XX:AOTCache=$dist/lib/$1.aot"
   elif [ -f "$dist/lib/$1.jsa" ]; then
     archive="-XX:SharedArchiveFile=$dist/lib/$1.jsa"
   else
     return
   fi
-  echo "$archive -Xlog:aot=off -Xlog:cds=off -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0"
+  echo "$archive -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0"
+}
+
+# The flags of every command. By default, the JVM prints its warnings and errors between a command's results. A class
+# archive that does not fit is no reason for a warning. The JVM ignores TMPDIR, and reserves 1.25 GiB of address space for
+# classes and compiled code, which need far less.
+common_flags() {
+  echo "-Xlog:disable -Xlog:all=warning,aot*=off,cds*=off:stderr"
+  defaults -XX:+DisplayVMOutputToStderr
+  case ${TMPDIR:-} in
+    *[![:alnum:]/._-]*) ;;
+    /*) [ ! -d "$TMPDIR" ] || defaults "-Djava.io.tmpdir=$TMPDIR" ;;
+  esac
+  [ "$address_mib" = "$unlimited" ] || defaults -XX:CompressedClassSpaceSize=64m -XX:ReservedCodeCacheSize=64m
 }
 
 # Netty puts the machine's hardware address into the names of its channels. Plinth does not use these names, so it sets
@@ -117,17 +89,21 @@ ctl_flags() {
     -XX:Tier0InvokeNotifyFreqLog=10 -XX:Tier0BackedgeNotifyFreqLog=13
   echo "--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow" \
     "-Dio.netty.transport.noNative=true -Djava.library.path=$dist/lib/native $netty_flags"
+  tool_heap_flags
 }
 
-# Sets "millicores" and "memory_mib" to what the JVM will assume.
+# Sets "millicores" and "memory_mib" to what the JVM may use.
 find_resources() {
-  # shellcheck source=server/launcher/src/main/sh/limits.sh
-  . "$scripts/limits.sh"
-  find_limits "$system_root"
+  find_host_limits "$system_root"
   if user_value -XX:ActiveProcessorCount=; then
     case $value in 0* | *[!0-9]*) ;; *) millicores=$((1000 * value)) ;; esac
   fi
   ! user_mib -XX:MaxRAM= || memory_mib=$value
+}
+
+# Whether the JVM would assume more memory than "memory_mib". From JDK 27 on, it ignores MaxRAM.
+is_memory_unseen() {
+  [ -n "$has_unseen_limit" ] || user_sets -XX:MaxRAM=
 }
 
 # Prints the flag for the heap's limit, and sets "heap_mib". The heap gets a quarter of the memory, because the page
@@ -138,15 +114,51 @@ heap_limit_flags() {
   heap_mib=$((memory_mib / 4))
   if user_mib -Xmx -XX:MaxHeapSize=; then
     heap_mib=$value
-  elif user_sets -Xmx -Xms -XX:MaxHeapSize -XX:InitialHeapSize -XX:MinHeapSize -XX:MaxRAMPercentage \
-    -XX:MinRAMPercentage -XX:InitialRAMPercentage; then
-    defaults -XX:MaxRAMPercentage=25
+  elif user_sets -Xmx -XX:MaxHeapSize; then
+    return
+  elif user_sets -Xms -XX:InitialHeapSize -XX:MinHeapSize -XX:MaxRAMPercentage -XX:MinRAMPercentage \
+    -XX:InitialRAMPercentage; then
+    if is_memory_unseen; then
+      if user_value -XX:MaxRAMPercentage=; then
+        case ${value%.*} in '' | 0* | *[!0-9]*) ;; *) heap_mib=$((memory_mib * ${value%.*} / 100)) ;; esac
+      fi
+      ! user_mib -Xms -XX:InitialHeapSize= || [ "$value" -lt "$heap_mib" ] || heap_mib=$((value + 1))
+      echo "-Xmx${heap_mib}m"
+    else
+      defaults -XX:MaxRAMPercentage=25
+    fi
   elif [ "$memory_mib" -lt 512 ]; then
     heap_mib=$((memory_mib < 342 ? memory_mib * 3 / 8 : 128))
+    echo "-Xmx${heap_mib}m"
+  elif is_memory_unseen; then
+    heap_mib=$((heap_mib < 30720 ? heap_mib : 30720))
     echo "-Xmx${heap_mib}m"
   else
     defaults -XX:MaxRAMPercentage=25 -XX:+UseCompressedOops
   fi
+}
+
+# A tool keeps the JVM's default for the heap, unless that would exceed a limit.
+tool_heap_flags() {
+  is_memory_unseen || return 0
+  find_resources
+  heap_limit_flags
+  user_sets -Xms -XX:InitialHeapSize || echo -Xms8m
+}
+
+# Prints the flags that decide the number of threads. A member needs "member_tasks" threads on one core, and about four
+# more for each further one. If it may not have that many, it uses fewer cores.
+#
+# From four cores on, the JVM has several optimizing compilers, and would start them on demand. Those that start later
+# would miss their low priority (class Scheduling). So all of them start at once, and there are at most three.
+thread_flags() {
+  cores=$((1 + (tasks > member_tasks ? (tasks - member_tasks) / 4 : 0)))
+  if [ $((1000 * cores)) -lt "$millicores" ] && ! user_sets -XX:ActiveProcessorCount; then
+    millicores=$((1000 * cores))
+    echo "-XX:ActiveProcessorCount=$cores"
+  fi
+  [ "$millicores" -le 3000 ] || defaults -XX:-UseDynamicNumberOfCompilerThreads
+  [ "$millicores" -le 8000 ] || defaults -XX:CICompilerCount=4
 }
 
 # Prints the flags for the collector and the generations of a heap of "heap_mib".
@@ -187,7 +199,7 @@ collector_flags() {
 
 # The server's JVM flags:
 #   TrimNativeHeap    The JIT compiler's threads need native memory for short moments. This flag returns it to the
-#                     system afterwards. MALLOC_ARENA_MAX, set below, limits it.
+#                     system afterwards. MALLOC_ARENA_MAX, which the launcher sets, limits it.
 #   FreqInlineSize    The optimizing compiler copies only short methods into their callers. By default, it compiles
 #                     most of a put's path again for each method on it, which takes twice as long and 20 MB more.
 #   C1MaxInlineSize   On one core or less, the same for the quick compiler, whose work is the largest part of a start.
@@ -206,6 +218,8 @@ collector_flags() {
 #   unsafe access     Netty and protobuf still use sun.misc.Unsafe. Without the flag, each start prints warnings.
 server_flags() {
   find_resources
+  thread_flags
+  [ -z "$has_unseen_limit" ] || defaults "-Dplinth.memory.mib=$memory_mib"
   heap_limit_flags
   collector_flags
   later=$((millicores <= 1000))
@@ -225,5 +239,7 @@ bench_flags() {
   [ "$heap_mib" -lt 512 ] || user_sets -Xms -Xmn || echo "-Xms256m -Xmn192m -XX:SurvivorRatio=6"
 }
 
-# shellcheck disable=SC2034  # the launcher uses it
-small_flags="-XX:+UseSerialGC -XX:-UsePerfData -XX:+UseCompactObjectHeaders --sun-misc-unsafe-memory-access=allow"
+small_flags() {
+  defaults -XX:+UseSerialGC -XX:-UsePerfData -XX:+UseCompactObjectHeaders --sun-misc-unsafe-memory-access=allow
+  tool_heap_flags
+}

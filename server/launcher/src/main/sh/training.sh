@@ -5,8 +5,20 @@
 server_training=dev.plinth.server.training.TrainingRun
 load=dev.plinth.lab.training.TrainingLoad
 
+server_path() {
+  find_jars server
+  echo "$class_path"
+}
+
+ctl_path() {
+  find_jars ctl
+  echo "$class_path"
+}
+
 load_path() {
-  echo "$(ctl_path):$(jars "$dist/lib/lab")"
+  find_jars ctl
+  add_jars "$dist/lib/lab"
+  echo "$class_path"
 }
 
 # By default, an AOT cache also contains machine code for the processor on which it was made, and the JVM does not check
@@ -33,18 +45,16 @@ train() {
   trap 'exit 1' HUP INT TERM
   cache=$folder/server.aot
   libraries >"$folder/libraries"
-  # shellcheck disable=SC2046,SC2086  # split the flags into words
-  "$java" $tolerance $(server_flags) $any_processor $thorough "-XX:AOTCacheOutput=$cache" ${PLINTH_JAVA_OPTS:-} \
-    $(path_flags) --class-path "$(server_path)" $server_training "$folder/data" "$(load_path)" $load \
-    >"$folder/log" 2>&1 || {
+  # shellcheck disable=SC2046  # split the flags into words
+  (start_java "$(server_flags) $any_processor $thorough -XX:AOTCacheOutput=$cache" $(path_flags) \
+    --class-path "$(server_path)" $server_training "$folder/data" "$(load_path)" $load) >"$folder/log" 2>&1 || {
     tail -n 20 "$folder/log" >&2
     fail "the training run of the server failed; the server works, but starts more slowly"
   }
   install_cache server
-  # shellcheck disable=SC2046,SC2086  # split the flags into words
-  "$java" $tolerance $(ctl_flags) $any_processor "-XX:AOTCacheOutput=$cache" ${PLINTH_JAVA_OPTS:-} \
+  (start_java "$(ctl_flags) $any_processor -XX:AOTCacheOutput=$cache" \
     --class-path "$(ctl_path)" dev.plinth.tools.ctl.TrainingRun "$folder/ctl" "$folder/data/client.crt" \
-    "$folder/data/client.key" "$folder/data/peer.crt" "$folder/data/peer.key" >"$folder/log" 2>&1 || {
+    "$folder/data/client.key" "$folder/data/peer.crt" "$folder/data/peer.key") >"$folder/log" 2>&1 || {
     tail -n 20 "$folder/log" >&2
     fail "the training run of ctl failed; ctl works, but starts more slowly"
   }

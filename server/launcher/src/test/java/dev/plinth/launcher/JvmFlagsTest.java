@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
@@ -36,7 +37,9 @@ class JvmFlagsTest {
     }
 
     private List<String> words(String command, Map<String, String> variables) throws IOException {
-        String script = "scripts=$1 system_root=$2; . \"$scripts/flags.sh\"; " + command;
+        String script =
+                "scripts=$1 system_root=$2 is_member=${is_member-yes}; . \"$scripts/flags.sh\"; "
+                        + command;
         Path scripts = Launcher.ofProject().resolveSibling("server/launcher/src/main/sh");
         ProcessBuilder shell =
                 new ProcessBuilder("sh", "-euc", script, "sh", scripts.toString(), root.toString())
@@ -111,6 +114,61 @@ class JvmFlagsTest {
     void aSmallContainerGetsASmallHeap() throws IOException {
         write("sys/fs/cgroup/memory.max", "268435456");
         assertThat(flags("PLINTH_JAVA_OPTS", "")).contains(SERIAL, "-Xmx96m", "-Xmn24m");
+    }
+
+    @Test
+    void theHeapFollowsMaxRamWithoutTheJvm() throws IOException {
+        assertThat(flags("PLINTH_JAVA_OPTS", "-XX:MaxRAM=2g")).contains("-Xmx512m");
+        assertThat(flags("PLINTH_JAVA_OPTS", "-XX:MaxRAM=512g")).contains("-Xmx30720m");
+        assertThat(flags("JAVA_TOOL_OPTIONS", "-XX:MaxRAM=2g -XX:MaxRAMPercentage=50.0"))
+                .contains("-Xmx1024m");
+        assertThat(flags("PLINTH_SERVER_OPTS", "-XX:MaxRAM=2g -Xms1g")).contains("-Xmx1025m");
+        assertThat(flags("PLINTH_JAVA_OPTS", "-XX:MaxRAM=2g -Xmx1g"))
+                .noneMatch(flag -> flag.startsWith("-Xmx"));
+        assertThat(words("small_flags", Map.of("PLINTH_JAVA_OPTS", "-XX:MaxRAM=2g")))
+                .contains("-Xmx512m");
+    }
+
+    @Test
+    void aLimitThatTheJvmCannotSeeSizesTheHeap() throws IOException {
+        Files.delete(root.resolve("proc/meminfo"));
+        write("sys/fs/cgroup/memory.max", "1073741824");
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).contains("-Xmx256m", "-Dplinth.memory.mib=1024");
+    }
+
+    @Test
+    void aLimitOnTasksLowersTheNumberOfCores() throws IOException {
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).noneMatch(flag -> flag.contains("ActiveProc"));
+        write("sys/fs/cgroup/pids.max", "100");
+        write("sys/fs/cgroup/pids.current", "21");
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).contains("-XX:ActiveProcessorCount=9");
+    }
+
+    @Test
+    void fromFourCoresOnAllCompilersStartAtOnce() throws IOException {
+        String atOnce = "-XX:-UseDynamicNumberOfCompilerThreads";
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).contains(atOnce, "-XX:CICompilerCount=4");
+        assertThat(flags("PLINTH_JAVA_OPTS", "-XX:ActiveProcessorCount=4")).contains(atOnce);
+        assertThat(flags("PLINTH_JAVA_OPTS", "-XX:ActiveProcessorCount=3")).doesNotContain(atOnce);
+    }
+
+    @Test
+    void aToolLeavesOutWhatOnlyAMemberCanHave() throws IOException {
+        String shared = "-Xms1g -Xmx1g -XX:+AlwaysPreTouch -javaagent:a.jar -Da=it's";
+        Map<String, String> variables =
+                new HashMap<>(
+                        Map.of(
+                                "JDK_JAVA_OPTIONS",
+                                shared,
+                                "PLINTH_SERVER_OPTS",
+                                "-Ds",
+                                "PLINTH_TOOL_OPTS",
+                                "-verbose"));
+        assertThat(String.join(" ", words("echo $java_options", variables)))
+                .isEqualTo(shared + " -Ds");
+        variables.put("is_member", "");
+        assertThat(words("echo $java_options", variables))
+                .containsExactly("-Xmx1g", "-Da=it's", "-verbose");
     }
 
     @Test

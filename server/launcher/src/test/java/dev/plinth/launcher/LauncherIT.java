@@ -108,7 +108,7 @@ class LauncherIT {
     @Test
     @Tag("main")
     void serverStartsWithoutToolsAndLaboratory() throws IOException, InterruptedException {
-        Map<String, String> options = Map.of("PLINTH_JAVA_OPTS", "-XshowSettings:properties");
+        Map<String, String> options = Map.of("PLINTH_TOOL_OPTS", "-XshowSettings:properties");
         assertThat(typed("\"$1\" server --version", options).output())
                 .contains("plinth-server-core")
                 .doesNotContain("plinth-server-tools", "plinth-proxy", "plinth-lab");
@@ -117,7 +117,8 @@ class LauncherIT {
     @Test
     void usersHeapMayBeLargerThanTheArchivesAllow() throws IOException, InterruptedException {
         for (String heap : List.of("-Xmx64g", "-XX:MaxRAM=128g -XX:MaxRAMPercentage=50")) {
-            Map<String, String> options = Map.of("PLINTH_JAVA_OPTS", heap + " -Xlog:gc+init");
+            Map<String, String> options =
+                    Map.of("PLINTH_JAVA_OPTS", heap, "PLINTH_TOOL_OPTS", "-Xlog:gc+init");
             assertThat(typed("\"$1\" version", options).output())
                     .contains("Heap Max Capacity: 64G")
                     .doesNotContain("warning");
@@ -129,7 +130,11 @@ class LauncherIT {
         for (String variable :
                 List.of("PLINTH_JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS")) {
             Map<String, String> options =
-                    Map.of(variable, "-XX:+UseParallelGC -Xmx64m -Xlog:gc,gc+init");
+                    Map.of(
+                            variable,
+                            "-XX:+UseParallelGC -Xmx64m",
+                            "PLINTH_TOOL_OPTS",
+                            "-Xlog:gc,gc+init");
             for (String command : List.of("version", "ctl version", "util version")) {
                 assertThat(typed("\"$1\" " + command, options).output())
                         .contains("Using Parallel", "Heap Max Capacity: 64M", "3.7")

@@ -69,7 +69,14 @@ class NewCheckoutTest {
         Files.copy(Launcher.ofProject(), checkout.resolve("plinth"));
         Path scripts = Path.of("server/launcher/src/main/sh");
         Files.createDirectories(checkout.resolve(scripts));
-        for (String name : List.of("build.sh", "flags.sh", "limits.sh", "training.sh")) {
+        for (String name :
+                List.of(
+                        "build.sh",
+                        "checks.sh",
+                        "flags.sh",
+                        "limits.sh",
+                        "options.sh",
+                        "training.sh")) {
             Path script = scripts.resolve(name);
             Files.copy(Launcher.ofProject().resolveSibling(script), checkout.resolve(script));
         }
@@ -188,8 +195,10 @@ class NewCheckoutTest {
                         "server/launcher/src/main",
                         "server/launcher/src/main/sh",
                         "server/launcher/src/main/sh/build.sh",
+                        "server/launcher/src/main/sh/checks.sh",
                         "server/launcher/src/main/sh/flags.sh",
                         "server/launcher/src/main/sh/limits.sh",
+                        "server/launcher/src/main/sh/options.sh",
                         "server/launcher/src/main/sh/training.sh",
                         "target/dist/built")) {
             Files.setLastModifiedTime(checkout.resolve(file), FileTime.fromMillis(0));

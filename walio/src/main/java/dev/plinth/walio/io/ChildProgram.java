@@ -3,6 +3,7 @@ package dev.plinth.walio.io;
 import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import static java.lang.foreign.ValueLayout.JAVA_SHORT;
 
 import java.io.FileInputStream;
@@ -42,7 +43,12 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
     private static final int O_CLOEXEC = 0x80000;
     private static final int ENOEXEC = 8;
     private static final int SIGCHLD = 17;
-    private static final short POSIX_SPAWN_SETSIGMASK = 0x08;
+
+    /** POSIX_SPAWN_SETSIGDEF and POSIX_SPAWN_SETSIGMASK. */
+    private static final short SETS_SIGNALS = 0x04 | 0x08;
+
+    /** A set of signals. As in Go, a program inherits that these two are ignored. */
+    private static final long ALL_BUT_HUP_AND_INT = ~0b11L;
 
     /** More than the C library's largest structure for {@code posix_spawn} or a set of signals. */
     private static final int STRUCTURE_BYTES = 512;
@@ -193,10 +199,17 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                     (int)
                             function("posix_spawnattr_setsigmask", ADDRESS, ADDRESS)
                                     .invokeExact(attributes, noSignals);
+            // It would also inherit that the launcher ignores many signals.
+            MemorySegment defaults = arena.allocate(STRUCTURE_BYTES, Long.BYTES);
+            defaults.set(JAVA_LONG, 0, ALL_BUT_HUP_AND_INT);
+            var _ =
+                    (int)
+                            function("posix_spawnattr_setsigdefault", ADDRESS, ADDRESS)
+                                    .invokeExact(attributes, defaults);
             var _ =
                     (int)
                             function("posix_spawnattr_setflags", ADDRESS, JAVA_SHORT)
-                                    .invokeExact(attributes, POSIX_SPAWN_SETSIGMASK);
+                                    .invokeExact(attributes, SETS_SIGNALS);
             int error =
                     (int)
                             function(

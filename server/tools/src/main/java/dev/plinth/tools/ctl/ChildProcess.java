@@ -1,8 +1,9 @@
 package dev.plinth.tools.ctl;
 
 import dev.plinth.tools.cli.GoText;
-import dev.plinth.tools.cli.UserLocale;
+import dev.plinth.tools.cli.UserVariables;
 import dev.plinth.tools.text.Console;
+import dev.plinth.tools.text.ProcessWords;
 import dev.plinth.tools.text.RawText;
 import dev.plinth.walio.io.ChildProgram;
 import dev.plinth.walio.io.PosixException;
@@ -75,17 +76,9 @@ final class ChildProcess {
         this.variables = Map.copyOf(variables);
     }
 
-    /** Unlike {@link System#getenv}, keeps bytes that are not UTF-8. */
-    private Map<String, String> environment() throws IOException {
-        Map<String, String> environment = new LinkedHashMap<>();
-        String all = RawText.decode(Files.readAllBytes(Path.of("/proc/self/environ")));
-        for (String variable : all.split("\0")) {
-            int equals = variable.indexOf('=');
-            if (equals > 0) {
-                environment.put(variable.substring(0, equals), variable.substring(equals + 1));
-            }
-        }
-        UserLocale.restore(environment);
+    private Map<String, String> environment() {
+        Map<String, String> environment = new LinkedHashMap<>(ProcessWords.environment());
+        UserVariables.restore(environment);
         environment.putAll(variables);
         return environment;
     }

@@ -1,6 +1,6 @@
 package dev.plinth.tools.dump;
 
-import dev.plinth.tools.cli.UserLocale;
+import dev.plinth.tools.cli.UserVariables;
 import java.io.BufferedReader;
 import java.io.BufferedWriter;
 import java.io.IOException;
@@ -28,7 +28,7 @@ final class DecoderProgram implements AutoCloseable {
                 new ProcessBuilder(List.of(command.strip().split("\\s+")))
                         .redirectError(ProcessBuilder.Redirect.INHERIT);
         // The launcher has replaced the user's locale for this process only.
-        UserLocale.restore(builder.environment());
+        UserVariables.restore(builder.environment());
         process = builder.start();
         requests = process.outputWriter(StandardCharsets.US_ASCII);
         responses = process.inputReader(StandardCharsets.UTF_8);

@@ -274,6 +274,11 @@ public record MemberCore(
 
     /** The memory of the machine, or the limit of this process's cgroup. */
     public static long memoryBytes() {
+        // The launcher sets this if it knows of a limit that the JVM does not see.
+        Long mebibytes = Long.getLong("plinth.memory.mib");
+        if (mebibytes != null) {
+            return mebibytes << 20;
+        }
         return ((OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean())
                 .getTotalMemorySize();
     }
