@@ -102,8 +102,10 @@ abstract class BesideEtcd {
         }
     }
 
+    /** The shell mentions a deleted directory before the launcher's first line runs. */
     private static Stream<String> complaints(String errors) {
-        return errors.lines().filter(line -> !line.contains("\tinfo\t"));
+        return errors.lines()
+                .filter(line -> !line.contains("\tinfo\t") && !line.contains("getcwd"));
     }
 
     private Outcome run(Scenario scenario, boolean isPlinth, int targetPort) throws Exception {
