@@ -36,7 +36,8 @@ class ForeignLibraryIT {
                 Files.isExecutable(BUSYBOX), "no " + BUSYBOX + ": install busybox-static");
         Path programs = Files.createDirectory(root.resolve("bin"));
         Files.copy(BUSYBOX, programs.resolve("busybox"));
-        for (String name : List.of("sh", "basename", "dirname", "getconf", "grep", "readlink")) {
+        for (String name :
+                List.of("sh", "basename", "dirname", "getconf", "grep", "readlink", "uname")) {
             Files.createSymbolicLink(programs.resolve(name), Path.of("busybox"));
         }
         Files.createFile(Files.createDirectory(root.resolve("dev")).resolve("null"));
@@ -50,7 +51,7 @@ class ForeignLibraryIT {
         Files.copy(Launcher.ofProject(), launcher);
         Path sources = Launcher.ofProject().resolveSibling("server/launcher/src/main/sh");
         Path scripts = Files.createDirectory(root.resolve("plinth/lib/launcher"));
-        for (String name : List.of("flags.sh", "limits.sh")) {
+        for (String name : List.of("checks.sh", "flags.sh", "limits.sh", "options.sh")) {
             Files.copy(sources.resolve(name), scripts.resolve(name));
         }
         Path java = javaHome("plinth/runtime");
