@@ -47,7 +47,8 @@ final class MetricPage {
             }
         });
         page.heading("Metrics of etcd 3.7");
-        page.paragraph("They have etcd's meaning, types, labels and buckets.");
+        page.paragraph(
+                "They have etcd's meaning, types, labels and buckets. A member that runs as 3.5 also has `etcd_debugging_mvcc_range_total`.");
         page.table("metric", "type", "labels");
         for (String[] row : Checkout.surface("metrics.tsv")) {
             page.row(
