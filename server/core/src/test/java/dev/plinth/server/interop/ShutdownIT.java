@@ -1,12 +1,14 @@
 package dev.plinth.server.interop;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.SnapshotRequest;
 import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Peers;
-import java.io.InputStream;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -62,40 +64,46 @@ class ShutdownIT {
     @Test
     void snapshotThatIsUnderWayOutlastsTheSignal() throws Exception {
         try (ServerProcess etcd = ServerProcess.etcd(dir.resolve("etcd"));
-                ServerProcess plinth = ServerProcess.plinth(dir.resolve("plinth"));
-                HttpClient client =
-                        HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
+                ServerProcess plinth = ServerProcess.plinth(dir.resolve("plinth"))) {
             for (ServerProcess server : List.of(etcd, plinth)) {
-                // More than the buffers on the way hold.
-                for (int i = 0; i < 16; i++) {
-                    var _ =
-                            Http.post(
-                                    server,
-                                    "/v3/kv/put",
-                                    "{\"key\":\"aw==\",\"value\":\"%s\"}"
-                                            .formatted("A".repeat(1 << 20)));
-                }
-                HttpRequest request =
-                        HttpRequest.newBuilder(
-                                        URI.create(
-                                                "http://"
-                                                        + server.endpoint()
-                                                        + "/v3/maintenance/snapshot"))
-                                .POST(HttpRequest.BodyPublishers.noBody())
-                                .build();
-                try (InputStream snapshot =
-                        client.send(request, HttpResponse.BodyHandlers.ofInputStream()).body()) {
-                    server.handle().destroy();
-                    server.awaitLine("closing etcd server");
-                    // The client is slow: it pauses for longer than a stop waits for watches.
-                    Thread.sleep(1200);
-
-                    assertThat(new String(snapshot.readAllBytes(), US_ASCII))
-                            .hasSizeGreaterThan(16 << 20)
-                            .doesNotContain("\"error\"");
-                }
+                var _ =
+                        Http.post(
+                                server,
+                                "/v3/kv/put",
+                                "{\"key\":\"aw==\",\"value\":\"%s\"}"
+                                        .formatted("A".repeat(1 << 20)));
+                // A response to this comes only when the database has the value.
+                var _ =
+                        Http.post(
+                                server, "/v3/kv/compaction", "{\"revision\":2,\"physical\":true}");
+                assertThat(bytesOfSnapshotAcrossStop(server)).isGreaterThan(700_000);
                 assertThat(server.awaitExit()).isEqualTo(128 + SIGTERM);
             }
+        }
+    }
+
+    private static long bytesOfSnapshotAcrossStop(ServerProcess server)
+            throws InterruptedException {
+        ManagedChannel channel =
+                NettyChannelBuilder.forTarget(server.endpoint())
+                        .usePlaintext()
+                        .flowControlWindow(64 << 10)
+                        .build();
+        try {
+            var parts =
+                    MaintenanceGrpc.newBlockingStub(channel)
+                            .snapshot(SnapshotRequest.getDefaultInstance());
+            long bytes = parts.next().getBlob().size();
+            server.handle().destroy();
+            server.awaitLine("closing etcd server");
+            // The client is slow: it pauses for longer than a stop waits for watches.
+            Thread.sleep(1200);
+            while (parts.hasNext()) {
+                bytes += parts.next().getBlob().size();
+            }
+            return bytes;
+        } finally {
+            channel.shutdownNow();
         }
     }
 
