@@ -94,7 +94,7 @@ public final class WriteAheadLog implements AutoCloseable {
 
     private byte[] lastState = new byte[64];
     private int lastStateLength;
-    private boolean isClosed;
+    private volatile boolean isClosed;
 
     private WriteAheadLog(
             Disk disk,
@@ -689,6 +689,11 @@ public final class WriteAheadLog implements AutoCloseable {
     }
 
     private void purgeToLimit() throws IOException {
+        // Closing runs the remaining chores. If this one failed, the later ones would not unlock
+        // their segments, and no purge would get past those.
+        if (isClosed) {
+            return;
+        }
         try {
             var _ = purge(Integer.MAX_VALUE, allocator.limitBytes() / 2);
         } catch (PosixException e) {

@@ -99,6 +99,23 @@ class ElasticLogTest {
     }
 
     @Test
+    void releasedSegmentsBeyondTheLimitAreDeletedAtOnce_butNotByClosing() throws IOException {
+        log.limitTo(() -> 8 * SMALLEST);
+        write(100, 1000);
+        assertThat(log.segmentBytes()).isEqualTo(SMALLEST);
+        log.releaseTo(index);
+        fill();
+        assertThat(bytesOnDisk()).isLessThan(8 * SMALLEST);
+
+        write(100, 1000);
+        log.releaseTo(index);
+        List<String> segments =
+                disk.list(WAL).stream().filter(name -> name.endsWith(".wal")).toList();
+        log.close();
+        assertThat(disk.list(WAL)).containsAll(segments).hasSizeGreaterThan(8);
+    }
+
+    @Test
     void slowLogKeepsSmallSegments() throws IOException {
         write(20, HALF_MINUTE);
         assertThat(log.segments()).hasSizeGreaterThan(3);
