@@ -117,7 +117,13 @@ public final class KeyspaceEngines implements ReplicaEngines {
                 new Overdrafts(
                         totalBytes(Kind.REQUESTS) / OVERDRAFT_PARTS,
                         task -> reclaim(by -> by.inASecond(task)));
-        disk = new SharedDisk(main);
+        disk =
+                new SharedDisk(
+                        main.disk(),
+                        main.dir().root(),
+                        main.config().identity().walDir() == null ? null : main.dir().wal(),
+                        main.clock(),
+                        main.log());
     }
 
     private static BackendOptions withSmallBuffer(BackendOptions usual) {
@@ -165,7 +171,6 @@ public final class KeyspaceEngines implements ReplicaEngines {
     public void join(Engine engine, DataDir dir, RunningParts parts) {
         MemoryShare share = engine.opener().share();
         BackendSlot backend = engine.backend();
-
         long clusterId = engine.membership().clusterId();
         divisions.forEach(
                 (kind, division) -> division.add(share.of(kind), loan(kind, share, clusterId)));

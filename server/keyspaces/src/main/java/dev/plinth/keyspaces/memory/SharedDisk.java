@@ -1,10 +1,11 @@
 package dev.plinth.keyspaces.memory;
 
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.shared.memory.DiskShare;
+import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
+import java.nio.file.Path;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -26,7 +27,10 @@ final class SharedDisk {
     /** A log takes at most this part of the spare room, which shrinks as other logs grow. */
     private static final int SPARE_PARTS = 4;
 
-    private static final long MEASURE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** A snapshot that did not fit gets another try after this, since it may have shrunk. */
+    static final long RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    static final long MEASURE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final Disk disk;
     private final Clock clock;
@@ -38,14 +42,14 @@ final class SharedDisk {
     /** The keyspaces whose replicas have stopped for lack of room. */
     private final Set<Long> stopped = ConcurrentHashMap.newKeySet();
 
-    SharedDisk(Surroundings main) {
-        disk = main.disk();
-        clock = main.clock();
-        data = new DiskReserve(disk, main.dir().root(), clock, main.log());
-        logs =
-                main.config().identity().walDir() == null
-                        ? null
-                        : new DiskReserve(disk, main.dir().wal(), clock, main.log());
+    /**
+     * @param walDir null if the logs are in the data directory
+     */
+    SharedDisk(Disk disk, Path dataDir, @Nullable Path walDir, Clock clock, Log log) {
+        this.disk = disk;
+        this.clock = clock;
+        data = new DiskReserve(disk, dataDir, clock, log);
+        logs = walDir == null ? null : new DiskReserve(disk, walDir, clock, log);
     }
 
     Share join(long clusterId, DataDir dir, LongSupplier databaseBytes) {
@@ -60,10 +64,14 @@ final class SharedDisk {
         return stopped.contains(clusterId);
     }
 
+    /** A leader's snapshot of which so many bytes had arrived when it touched the reserve. */
+    private record Refusal(long index, long bytes, long nanos) {}
+
     /** The share of one replica, until it is closed. */
     final class Share implements DiskShare, AutoCloseable {
         private final long clusterId;
         private final DataDir dir;
+        private final LongSupplier databaseBytes;
         private final LongSupplier dataBytes;
         private final LongSupplier logBytes;
 
@@ -72,14 +80,16 @@ final class SharedDisk {
 
         private volatile long separateLogBytes;
         private volatile long measuredNanos;
-        private volatile long refusedIndex;
+        private volatile @Nullable Refusal refused;
 
-        /** What had been put when the disk was last seen with room. */
-        private long allowedPutBytes;
+        /** The least size of the database since the disk was last seen with room. */
+        private long allowedBytes;
 
         private Share(long clusterId, DataDir dir, LongSupplier databaseBytes) {
             this.clusterId = clusterId;
             this.dir = dir;
+            this.databaseBytes = databaseBytes;
+            this.allowedBytes = databaseBytes.getAsLong();
             this.dataBytes = () -> databaseBytes.getAsLong() + otherBytes;
             this.logBytes = () -> separateLogBytes;
             this.measuredNanos = clock.monotonicNanos();
@@ -91,12 +101,6 @@ final class SharedDisk {
 
         @Override
         public boolean mayGrow() {
-            if (data.spareBytes() >= 0 && (logs == null || logs.spareBytes() >= 0)) {
-                return true;
-            }
-            if (clock.monotonicNanos() - measuredNanos >= MEASURE_NANOS) {
-                measure();
-            }
             return data.mayGrow(dataBytes) && (logs == null || logs.mayGrow(logBytes));
         }
 
@@ -109,24 +113,40 @@ final class SharedDisk {
 
         @Override
         public boolean mayReceive(long snapshotIndex, long bytes) {
+            long now = clock.monotonicNanos();
+            Refusal last = refused;
+            // The leader tries again at once. Each try would write the disk full up to the
+            // reserve, where the other keyspaces refuse puts.
+            if (bytes == 0
+                    && last != null
+                    && now - last.nanos() < RETRY_NANOS
+                    && data.spareBytes() < last.bytes()) {
+                return false;
+            }
             boolean hasRoom = bytes < SLACK_BYTES || data.spareBytes() >= 0;
             if (!hasRoom) {
-                refusedIndex = snapshotIndex;
+                refused = new Refusal(snapshotIndex, bytes, now);
             }
             return hasRoom;
         }
 
         @Override
         public boolean lacksSnapshot(long appliedIndex) {
-            return appliedIndex < refusedIndex;
+            Refusal last = refused;
+            return last != null && appliedIndex < last.index();
         }
 
         @Override
-        public boolean mustStop(long putBytes, boolean isDispensable) {
-            if (!data.isExhausted()) {
-                allowedPutBytes = putBytes;
+        public boolean mustStop(boolean isDispensable) {
+            // The sizes now decide who may grow. Puts and probes must not wait for the files.
+            boolean isShort = data.spareBytes() < 0 || (logs != null && logs.spareBytes() < 0);
+            if (isShort && clock.monotonicNanos() - measuredNanos >= MEASURE_NANOS) {
+                measure();
             }
-            boolean mustStop = isDispensable && putBytes - allowedPutBytes > SLACK_BYTES;
+            // Puts that reuse free pages take no room, so only growth counts.
+            long bytes = databaseBytes.getAsLong();
+            allowedBytes = data.isExhausted() ? Math.min(allowedBytes, bytes) : bytes;
+            boolean mustStop = isDispensable && bytes - allowedBytes > SLACK_BYTES;
             if (mustStop) {
                 stopped.add(clusterId);
             }

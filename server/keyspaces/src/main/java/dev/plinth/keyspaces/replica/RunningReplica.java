@@ -252,13 +252,12 @@ final class RunningReplica implements Replica {
      * A replica applies every entry, so only its end keeps it from filling the main store's disk.
      */
     private void checkRoom() {
-        long putBytes = services().measurements().recorder().operations().putBytes();
         List<Long> voters = opened.membership().view().confState().voters();
         if (services()
                 .memory()
                 .share()
                 .disk()
-                .mustStop(putBytes, isDispensable(id(), voters, this::isInContact))) {
+                .mustStop(isDispensable(id(), voters, this::isInContact))) {
             life.end(End.Kind.FAILED, NO_ROOM);
         }
     }

@@ -105,7 +105,7 @@ class DiskChargeTest extends OnSmallDisks {
         tight.leaveFree(20);
         passTime();
         TenantClient client = new TenantClient(leader.replica());
-        for (int i = 0; i < 10; i++) {
+        for (int i = 0; i < 16; i++) {
             assertThat(put(client, "k" + i, MIB)).matches(Status::isOk);
         }
         assertThat(follower.await(replica -> replica.end() != null).replica().end())

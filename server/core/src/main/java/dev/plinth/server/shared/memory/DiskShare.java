@@ -7,7 +7,7 @@ package dev.plinth.server.shared.memory;
 public interface DiskShare {
     DiskShare UNLIMITED = new DiskShare() {};
 
-    /** Whether its clients may add data. It is asked for each put. */
+    /** Whether its clients may add data. It is asked for each put, and by each probe. */
     default boolean mayGrow() {
         return true;
     }
@@ -33,12 +33,11 @@ public interface DiskShare {
 
     /**
      * Whether the store must stop here, because puts that other members have accepted are taking
-     * the last of this disk. One thread calls this regularly.
+     * the last of this disk. One thread calls this regularly. It may wait for the disk.
      *
-     * @param putBytes the size of all puts that it has applied since its start
      * @param isDispensable whether the other members can go on without it
      */
-    default boolean mustStop(long putBytes, boolean isDispensable) {
+    default boolean mustStop(boolean isDispensable) {
         return false;
     }
 

@@ -40,11 +40,6 @@ public final class OperationMetrics {
         return ranges.value() + puts.value() + deletes.value();
     }
 
-    /** The keys and values of all puts so far. */
-    public long putBytes() {
-        return putBytes.value();
-    }
-
     public long ranges() {
         return ranges.value();
     }

@@ -1,0 +1,83 @@
+package dev.plinth.keyspaces.memory;
+
+import static dev.plinth.keyspaces.memory.SharedDisk.SLACK_BYTES;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.testing.QuietLog;
+import dev.plinth.server.testing.TestClock;
+import dev.plinth.walio.io.sim.SimulatedDisk;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class SharedDiskTest {
+    private static final Path DATA = Path.of("/data");
+    private static final Path SHOP = DATA.resolve("shop");
+    private static final int OTHER_BYTES = 100 * 4096;
+
+    private final SimulatedDisk disk = new SimulatedDisk();
+    private long now;
+    private long databaseBytes = 10 * SLACK_BYTES;
+    private final SharedDisk shared =
+            new SharedDisk(disk, DATA, null, TestClock.ofNanos(() -> now), QuietLog.create());
+    private final SharedDisk.Share share =
+            shared.join(1, new DataDir(disk, SHOP, null, QuietLog.create()), () -> databaseBytes);
+
+    @BeforeEach
+    void fillTheDisk() throws IOException {
+        disk.makeDurableDirectory(DATA);
+        disk.makeDurableDirectory(SHOP);
+        disk.putDurableFile(SHOP.resolve("log"), new byte[OTHER_BYTES]);
+        resize(OTHER_BYTES);
+    }
+
+    private void resize(long capacityBytes) {
+        disk.faults().capacity(capacityBytes);
+        now += DiskReserve.LOOK_NANOS;
+    }
+
+    @Test
+    void replicaStopsOnlyIfItsDatabaseGrows() {
+        assertThat(share.mustStop(true)).as("it was large before").isFalse();
+        databaseBytes -= 5 * SLACK_BYTES;
+        assertThat(share.mustStop(true)).isFalse();
+        databaseBytes += SLACK_BYTES;
+        assertThat(share.mustStop(true)).isFalse();
+        databaseBytes++;
+        assertThat(share.mustStop(false)).as("the others need it").isFalse();
+        assertThat(share.mustStop(true)).isTrue();
+        assertThat(shared.keepsStopped(1)).isTrue();
+        resize(2 * OTHER_BYTES);
+        assertThat(shared.keepsStopped(1)).isFalse();
+    }
+
+    @Test
+    void onlyTheTimerLooksAtTheFiles() {
+        now += SharedDisk.MEASURE_NANOS;
+        assertThat(share.mayGrow()).isFalse();
+        assertThat(share.usedBytes()).isEqualTo(databaseBytes);
+        assertThat(share.mustStop(true)).isFalse();
+        assertThat(share.usedBytes()).isEqualTo(databaseBytes + OTHER_BYTES);
+    }
+
+    @Test
+    void refusedSnapshotIsNotStoredAgainUntilItMayFit() {
+        assertThat(share.mayReceive(7, 0)).isTrue();
+        assertThat(share.mayReceive(7, SLACK_BYTES)).isFalse();
+        resize(SLACK_BYTES);
+        assertThat(share.mayReceive(8, 0)).isFalse();
+        assertThat(share.lacksSnapshot(6)).isTrue();
+
+        now += SharedDisk.RETRY_NANOS;
+        assertThat(share.mayReceive(9, 0)).isTrue();
+        resize(OTHER_BYTES);
+        assertThat(share.mayReceive(9, SLACK_BYTES)).isFalse();
+        assertThat(share.mayReceive(9, 0)).isFalse();
+
+        resize(2 * SLACK_BYTES);
+        assertThat(share.mayReceive(9, 0)).isTrue();
+        assertThat(share.lacksSnapshot(9)).isFalse();
+    }
+}
