@@ -4,6 +4,7 @@ import static dev.plinth.keyspaces.replica.SmallDisk.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.api.etcdserverpb.AuthEnableRequest;
@@ -12,10 +13,12 @@ import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
 import dev.plinth.api.etcdserverpb.AuthUserDeleteRequest;
 import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.plinth.api.etcdserverpb.AuthenticateRequest;
+import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.LeaseRevokeRequest;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.local.KeyspaceObstacles;
@@ -97,12 +100,13 @@ class ShortageTest extends OnSmallDisks {
                 .toList();
     }
 
-    private void assertRefuses(Obstacle why) {
+    private void assertRefuses(Obstacle why, int health) {
         assertThat(KeyspaceObstacles.of(store.replica()))
                 .singleElement()
                 .satisfies(found -> assertThat(found.text()).contains(why.text(), why.remedy()));
         assertThat(doctor()).contains(why.text());
-        assertThat(List.of("/health", "/readyz/room")).allMatch(path -> probe(path) == 503);
+        assertThat(probe("/readyz/room")).isEqualTo(503);
+        assertThat(probe("/health")).isEqualTo(health);
         assertThat(
                         List.of(
                                 "/livez",
@@ -161,7 +165,7 @@ class ShortageTest extends OnSmallDisks {
         fill(12);
         leaveFree(99);
         // Before any put, as in an idle keyspace.
-        assertRefuses(Obstacle.DISK);
+        assertRefuses(Obstacle.DISK, 503);
         assertThat(put(client, "k", 1)).asString().contains("database space exceeded");
         makeRoom(client, store);
         passTime();
@@ -172,12 +176,12 @@ class ShortageTest extends OnSmallDisks {
     void quotaBeforeItsAlarm() throws Exception {
         fill(6);
         state.quota().limitTo(5 * MIB);
-        assertRefuses(Obstacle.QUOTA);
+        assertRefuses(Obstacle.QUOTA, 200);
         makeRoom(client, store);
         assertServes();
 
         state.quota().limitTo(1);
-        assertRefuses(Obstacle.QUOTA);
+        assertRefuses(Obstacle.QUOTA, 200);
         state.quota().limitTo(0);
         assertServes();
     }
@@ -211,7 +215,7 @@ class ShortageTest extends OnSmallDisks {
             last = put(client, count++ + "x".repeat(10_000), 1);
         } while (last.isOk());
         assertThat(last).asString().contains("the key index");
-        assertRefuses(Obstacle.INDEX);
+        assertRefuses(Obstacle.INDEX, 503);
         makeRoom(client, store);
         // A compaction keeps the keys that its own revision has deleted.
         assertThat(put(client, "k", 1)).matches(Status::isOk);
@@ -229,7 +233,7 @@ class ShortageTest extends OnSmallDisks {
                 .isOk()) {
             id++;
         }
-        assertRefuses(Obstacle.LEASES);
+        assertRefuses(Obstacle.LEASES, 200);
         succeed(
                 client,
                 LeaseGrpc.getLeaseRevokeMethod(),
@@ -250,7 +254,7 @@ class ShortageTest extends OnSmallDisks {
         while (addUser("u" + count).isOk()) {
             count++;
         }
-        assertRefuses(Obstacle.SETTINGS);
+        assertRefuses(Obstacle.SETTINGS, 200);
         while (count > 0) {
             count--;
             succeed(
@@ -258,6 +262,22 @@ class ShortageTest extends OnSmallDisks {
                     AuthGrpc.getUserDeleteMethod(),
                     AuthUserDeleteRequest.newBuilder().setName("u" + count).build());
         }
+        assertServes();
+    }
+
+    @Test
+    void prefixQuotasStopAllPuts() throws Exception {
+        limit(Kind.SETTINGS, 5000);
+        succeed(
+                client,
+                KVGrpc.getPutMethod(),
+                PutRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8("/plinth/quota/" + "x".repeat(100_000)))
+                        .setValue(ByteString.copyFromUtf8("keys=1"))
+                        .build());
+        assertThat(put(client, "k", 1)).asString().contains("prefix quotas");
+        assertRefuses(Obstacle.SETTINGS, 503);
+        makeRoom(client, store);
         assertServes();
     }
 
@@ -275,7 +295,7 @@ class ShortageTest extends OnSmallDisks {
         assertThat(client.call(AuthGrpc.getAuthenticateMethod(), login))
                 .asString()
                 .contains("tokens");
-        assertRefuses(Obstacle.TOKENS);
+        assertRefuses(Obstacle.TOKENS, 200);
         state.auth().tokens().forgetAll();
         assertThat(Obstacle.of(state)).isEmpty();
         succeed(client, AuthGrpc.getAuthenticateMethod(), login);
@@ -290,7 +310,7 @@ class ShortageTest extends OnSmallDisks {
             streams.add(client.open(WatchGrpc.getWatchMethod()));
         } while (streams.getLast().end() == null);
         assertThat(put(client, "k", 1)).asString().contains("open calls");
-        assertRefuses(Obstacle.CALLS);
+        assertRefuses(Obstacle.CALLS, 503);
         streams.forEach(stream -> stream.call.cancel());
         client.awaitRelease();
         assertServes();
@@ -308,7 +328,7 @@ class ShortageTest extends OnSmallDisks {
                 .hasMessageContaining("kept for the other stores");
         incoming.discard();
         leaveFree(140);
-        assertRefuses(Obstacle.SNAPSHOT);
+        assertRefuses(Obstacle.SNAPSHOT, 503);
 
         SnapshotSink.IncomingDatabase again = core(store).received().begin(metadata);
         receive(again, 30);

@@ -104,7 +104,8 @@ record EndpointCommands(CtlContext context) {
             requireQuorum(client, deadline);
             long took = System.nanoTime() - start;
             String alarms = alarms(client, deadline);
-            String errors = alarms + shortages(note.ask(client));
+            StatusResponse status = note.ask(client, deadline);
+            String errors = alarms.isEmpty() ? shortages(status) : alarms;
             return new EndpointHealth(endpoint, errors.isEmpty(), took, errors);
         } catch (CallFailure e) {
             return new EndpointHealth(endpoint, false, System.nanoTime() - start, e.text());

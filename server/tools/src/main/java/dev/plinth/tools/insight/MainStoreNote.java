@@ -41,12 +41,17 @@ public final class MainStoreNote {
 
     /** Asks for the status, for a command that needs none itself. It is empty after a failure. */
     public StatusResponse ask(EtcdClient client) {
+        return ask(client, Deadline.after(ASK_SECONDS, TimeUnit.SECONDS));
+    }
+
+    /** The same for a command whose result depends on the status. */
+    public StatusResponse ask(EtcdClient client, Deadline deadline) {
         try {
             return read(
                     client.call(
                             MaintenanceGrpc.getStatusMethod(),
                             StatusRequest.getDefaultInstance(),
-                            Deadline.after(ASK_SECONDS, TimeUnit.SECONDS)));
+                            deadline));
         } catch (CallFailure _) {
             return StatusResponse.getDefaultInstance();
         }

@@ -173,11 +173,11 @@ class AllStoresIT {
     private void fullKeyspaceIsUnhealthyAlone() {
         ok(at(shop, "put large " + "x".repeat(1 << 20)));
         ok(ctl("keyspace update shop --quota 1MB"));
-        await(() -> at(shop, "endpoint health").err().contains("has reached its quota"));
-        failed(at(shop, "endpoint health"));
+        await(() -> ctl("keyspace status shop").toString().contains("has reached its quota"));
+        failed(ctl("keyspace status shop"));
         ok(ctl("endpoint health"));
         ok(ctl("keyspace update shop --quota 100MB"));
-        await(() -> at(shop, "endpoint health").code() == 0);
+        await(() -> ctl("keyspace status shop").code() == 0);
         ok(at(shop, "put fruit pears"));
     }
 

@@ -139,8 +139,12 @@ class KeyspaceStatusTest extends OnFakeCluster {
         assertThat(failing("status")).contains("degraded", "m2: " + Obstacle.QUOTA.text());
 
         first.main.context().state().quota().limitTo(1);
-
-        assertThat(ctl("endpoint status").out()).contains(Obstacle.QUOTA.text());
+        assertThat(ctl("endpoint status").out())
+                .as("etcd has no error before the alarm")
+                .contains(first.url())
+                .doesNotContain(Obstacle.ERROR_PREFIX);
+        first.main.fillDisk();
+        assertThat(ctl("endpoint status").out()).contains(Obstacle.DISK.text());
     }
 
     @Test
@@ -155,6 +159,16 @@ class KeyspaceStatusTest extends OnFakeCluster {
                     assertThat(run.code()).as(run.toString()).isZero();
                     assertThat(run.err()).containsOnlyOnce("leaves out 2 keyspaces");
                 });
+    }
+
+    @Test
+    void countOfKeyspacesIsInNoFormOfTheStatus() {
+        List<String> commands =
+                List.of("endpoint status -w json", "endpoint status -w fields", "endpoint status");
+        List<String> before = commands.stream().map(words -> ctl(words).out()).toList();
+        assertThat(before).allMatch(text -> text.contains(first.url()));
+        first.main.context().state().others().countWith(() -> 2, () -> 0);
+        assertThat(commands.stream().map(words -> ctl(words).out())).isEqualTo(before);
     }
 
     @Test

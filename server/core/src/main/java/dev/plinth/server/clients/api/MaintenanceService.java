@@ -183,7 +183,7 @@ final class MaintenanceService {
         for (AlarmMember alarm : alarms.active()) {
             response.addErrors(text(alarm));
         }
-        for (Obstacle shortage : Obstacle.shortagesOf(state)) {
+        for (Obstacle shortage : Obstacle.failingHealth(state)) {
             response.addErrors(Obstacle.ERROR_PREFIX + shortage.text());
         }
         state.others().addTo(response);

@@ -82,7 +82,9 @@ public final class TenantMemory {
         if (bytes == 0) {
             return () -> {};
         }
-        checkSettings(bytes);
+        if (lacksSettings(bytes)) {
+            throw settingsRefusal();
+        }
         promisedBytes.addAndGet(bytes);
         underWay++;
         settings.refresh();
@@ -94,14 +96,12 @@ public final class TenantMemory {
         underWay--;
     }
 
-    private void checkSettings(long moreBytes) throws RefusedException {
-        if (lacksSettings(moreBytes)) {
-            throw refusal(
-                    "users, roles, alarms and prefix quotas",
-                    settings.usedBytes(),
-                    settingBytesMax(),
-                    "delete some of them");
-        }
+    private RefusedException settingsRefusal() {
+        return refusal(
+                "users, roles, alarms and prefix quotas",
+                settings.usedBytes(),
+                settingBytesMax(),
+                "delete some of them");
     }
 
     private boolean lacksSettings(long moreBytes) {
@@ -119,9 +119,14 @@ public final class TenantMemory {
 
     /** Any put may define a quota of a prefix. Most are not decoded, so their keys are unknown. */
     void checkPut() throws RefusedException {
-        if (quotas.heapBytes() > QUOTA_BYTES_FREE) {
-            checkSettings(0);
+        if (arePutsRefused()) {
+            throw settingsRefusal();
         }
+    }
+
+    /** Whether {@link #checkPut} fails. */
+    public boolean arePutsRefused() {
+        return quotas.heapBytes() > QUOTA_BYTES_FREE && lacksSettings(0);
     }
 
     public void checkLogin() throws RefusedException {

@@ -73,6 +73,31 @@ public enum Obstacle {
         return of(state).stream().filter(Obstacle::isShortage).toList();
     }
 
+    /**
+     * The shortages that make a store unhealthy to etcd's clients: in {@code /health} and in the
+     * errors of its status. Their tools restart such a member or send it no calls, and often all
+     * members have the same shortage. So, as with etcd's alarm, it counts only if no put succeeds.
+     */
+    public static List<Obstacle> failingHealth(MemberState state) {
+        return Stream.of(values())
+                .filter(each -> each.failsHealth(state) && each.holds(state))
+                .toList();
+    }
+
+    private boolean failsHealth(MemberState state) {
+        TenantMemory tenant = state.memory().tenant();
+        return switch (this) {
+            case DISK, SNAPSHOT, INDEX, CALLS -> true;
+            case SETTINGS -> tenant != null && tenant.arePutsRefused();
+            // Puts go on, and a restart would renew all leases.
+            case LEASES, TOKENS -> false;
+            // As in etcd, the store is healthy until the first refused put raises the alarm.
+            case QUOTA -> false;
+            // etcd has its own words for these.
+            case NO_VERSION, NO_LEADER, LEARNER, DAMAGE, ALARM_NOSPACE, ALARM_CORRUPT -> false;
+        };
+    }
+
     private boolean holds(MemberState state) {
         LocalMember member = state.member();
         StoreMemory memory = state.memory();

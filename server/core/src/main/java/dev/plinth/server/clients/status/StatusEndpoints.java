@@ -176,7 +176,9 @@ public final class StatusEndpoints {
         }
         // Liveness probes ask with these parameters, and a restart makes no room.
         String shortage =
-                serializable || excluded.contains(AlarmType.NOSPACE.name()) ? null : shortage();
+                serializable || excluded.contains(AlarmType.NOSPACE.name())
+                        ? null
+                        : text(Obstacle.failingHealth(state));
         if (shortage != null) {
             unhealthy(response, "NO ROOM: " + shortage);
             return;
@@ -212,8 +214,7 @@ public final class StatusEndpoints {
         HttpConnection.refuse(response, HttpResponseStatus.SERVICE_UNAVAILABLE, output + "\n");
     }
 
-    private @Nullable String shortage() {
-        List<Obstacle> all = Obstacle.shortagesOf(state);
+    private static @Nullable String text(List<Obstacle> all) {
         return all.isEmpty()
                 ? null
                 : all.stream().map(Obstacle::text).collect(Collectors.joining("; "));
@@ -339,7 +340,8 @@ public final class StatusEndpoints {
         }
         boolean verbose = parameters.containsKey("verbose");
         Report report = new Report(path, wanted, verbose, response);
-        if (!isNamed && state.others().count() > 0) {
+        // The count takes the catalog's lock, for which an orchestrator's probe must not wait.
+        if (verbose && !isNamed && path.startsWith(READYZ) && state.others().count() > 0) {
             report.note("[+]" + KEYSPACES + " excluded: see " + READYZ + "/" + KEYSPACES + "\n");
         }
         if (wanted.isEmpty()) {
@@ -369,7 +371,7 @@ public final class StatusEndpoints {
                     result.accept(
                             state.alarms().isActive(AlarmType.NOSPACE)
                                     ? "alarm activated: NOSPACE"
-                                    : shortage());
+                                    : text(Obstacle.shortagesOf(state)));
             case KEYSPACES -> result.accept(keyspaceTrouble());
             case "non_learner" ->
                     result.accept(servesAllCalls() ? null : "not supported for learner");

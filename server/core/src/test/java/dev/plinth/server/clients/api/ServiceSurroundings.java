@@ -90,6 +90,7 @@ public final class ServiceSurroundings implements AutoCloseable {
     LongSupplier clock = System::nanoTime;
 
     final Path file;
+    final MemoryShare share = new MemoryShare();
     final Backend backend;
     public final KeyValueStore store;
     public final ServiceContext context;
@@ -137,7 +138,7 @@ public final class ServiceSurroundings implements AutoCloseable {
                         new AlarmStore(backend),
                         auth,
                         new BackendQuota(-1, () -> 0),
-                        StoreMemory.unbounded(store),
+                        StoreMemory.unbounded(store, share),
                         /* servesAsLearner= */ false,
                         new OtherStores());
         callers = new Callers(state, 1, threads, QuietLog.create());

@@ -6,6 +6,7 @@ import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.shared.memory.DiskShare;
 import dev.plinth.server.testing.FakeMember;
 import io.grpc.MethodDescriptor;
 import java.nio.file.Path;
@@ -29,6 +30,17 @@ public final class TestStore implements AutoCloseable {
 
     public FakeMember member() {
         return around.member;
+    }
+
+    /** Makes it refuse puts, as a keyspace does on a disk that is nearly full. */
+    public void fillDisk() {
+        around.share.limitDisk(
+                new DiskShare() {
+                    @Override
+                    public boolean mayGrow() {
+                        return false;
+                    }
+                });
     }
 
     /** Its methods, with those of extensions. */
