@@ -104,7 +104,7 @@ final class Creation {
                 fail(
                         (replaced == null
                                         ? "a new keyspace needs all members, but "
-                                        : "a restore needs most voters, but ")
+                                        : "nothing was changed: a restore needs most voters, but ")
                                 + String.join(", and ", survey.silences())
                                 + "; start, upgrade or remove such a member first");
             }

@@ -125,7 +125,9 @@ class KeeperTest {
         create("shop");
         two.isOld = true;
         three.kill();
-        refused("a restore needs most voters", one.control().restore("shop", Path.of("saved"), 0));
+        refused(
+                "nothing was changed: a restore needs most voters",
+                one.control().restore("shop", Path.of("saved"), 0));
         two.isOld = false;
         two.restart();
         requireVoters(

@@ -202,7 +202,6 @@ class ControlPlanesIT {
         ClusterNode lost = members.leaderOf("shop");
         whileWriting(planes, ATTEMPTS_MAX, () -> lost.process().kill());
         planes.forEach(this::assertNothingIsLost);
-        // A restore needs all members.
         lost.startAgain().process().awaitReady();
         await("all keyspaces are healthy", () -> run("keyspace status").exitCode() == 0);
     }
