@@ -42,6 +42,19 @@ final class DirectoryFence implements AutoCloseable {
         this.log = log;
     }
 
+    /**
+     * Whether the file is known to be missing. At a start, that means that an older program may
+     * have run here, or that the directory was restored.
+     */
+    synchronized boolean isMissing() {
+        try {
+            return !mark.isSet();
+        } catch (IOException _) {
+            // The first call of follow warns of it.
+            return false;
+        }
+    }
+
     /** Call this after each change of the catalog. It does not block. */
     void followSoon() {
         if (!isInLine() && !isDue.getAndSet(true)) {

@@ -64,6 +64,9 @@ final class MemberKeyspaces implements AutoCloseable {
         MemberKeyspaces keyspaces = new MemberKeyspaces(member, clients, catalog);
         // For a start that fails before the extension has given it its place in the order.
         member.opened().parts().onClose("keyspaces", keyspaces);
+        if (keyspaces.fence.isMissing()) {
+            catalog.store().suspendRefusal();
+        }
         member.transport().refuseOlderMembersWhile(catalog::refusesOlderMembers);
         keyspaces.fence.follow();
         keyspaces.serve();

@@ -70,7 +70,7 @@ record AccessFindings(Catalog catalog, List<String> olderMembers, boolean verifi
                             Severity.WARNING,
                             STAKE,
                             "Run plinth ctl keyspace update main --older-members refuse."));
-        } else if (catalog.access().awaitsUpgrade() && !olderMembers.isEmpty()) {
+        } else if (!olderMembers.isEmpty()) {
             findings.add(
                     finding(
                             Severity.WARNING,

@@ -44,6 +44,19 @@ record OpeningRules(Catalog now, List<Policy.Decision> decisions, List<String> o
         for (Policy.Decision decision : decisions) {
             next = next.with(next.access().decide(decision));
         }
+        // The catalog keeps a decision about older members only while names are in use.
+        if (decisions.contains(Policy.Decision.REFUSE_OLDER_MEMBERS) && !next.access().usesNames()) {
+            throw RefusedException.unmapped(
+                    "nothing was changed: older members can only be refused while the main store"
+                            + " admits only listed clients, or a keyspace has a server name");
+        }
+        if (decisions.contains(Policy.Decision.ALLOW_OLDER_MEMBERS)
+                && next.access().usesNames()
+                && !now.access().usesNames()) {
+            throw RefusedException.unmapped(
+                    "nothing was changed: give --admit listed first, and --older-members allow in a"
+                            + " second command");
+        }
         return next;
     }
 }

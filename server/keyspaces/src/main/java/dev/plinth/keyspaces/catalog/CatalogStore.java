@@ -51,6 +51,9 @@ public final class CatalogStore implements Addition {
     /** The log has had at least this many of the catalog's entries. */
     private long known;
 
+    /** See {@link #suspendRefusal}. It is not stored. */
+    private boolean isRefusalSuspended;
+
     /**
      * Creates an empty store. {@link #load} reads the rows.
      *
@@ -150,7 +153,13 @@ public final class CatalogStore implements Addition {
         int holds = content.holds().size();
         Policy policy = content.policy();
         new CatalogRules(content, members.get()).apply(stamped.change(), serial);
-        if (stamped.change() instanceof Change.Update
+        boolean isResumed =
+                isRefusalSuspended
+                        && (!content.policy().refusesOlderMembers()
+                                || stamped.change().equals(Change.Decide.REFUSAL));
+        isRefusalSuspended &= !isResumed;
+        if (isResumed
+                || stamped.change() instanceof Change.Update
                 || stamped.change() instanceof Change.Leave
                 || !content.policy().equals(policy)
                 || content.holds().size() < holds) {
@@ -208,6 +217,27 @@ public final class CatalogStore implements Addition {
 
     public synchronized Policy policy() {
         return content.policy();
+    }
+
+    /** Whether this member keeps etcd and Plinth up to 0.4.0 out. */
+    public synchronized boolean refusesOlderMembers() {
+        return content.policy().refusesOlderMembers() && !isRefusalSuspended;
+    }
+
+    /**
+     * Lets older members in until the cluster decides again to refuse them. An older release keeps
+     * the stored policy as it is, so after a return to one, that may say "refuse" in a cluster whose
+     * other members are all older. The member would cut itself off.
+     */
+    public synchronized void suspendRefusal() {
+        isRefusalSuspended = content.policy().refusesOlderMembers();
+    }
+
+    /** Whether older members are to be refused as soon as the cluster is known to have none. */
+    public synchronized boolean awaitsUpgrade() {
+        return content.policy().refusesOlderMembers()
+                ? isRefusalSuspended
+                : content.catalog().access().awaitsUpgrade();
     }
 
     public synchronized boolean isLeaving(long memberId) {

@@ -58,7 +58,9 @@ public sealed interface Change {
     /** A member has this many entries on its disk, and its connections follow them. */
     record Confirm(long memberId, long serial) implements Change {}
 
-    record Decide(Policy.Decision decision) implements Change {}
+    record Decide(Policy.Decision decision) implements Change {
+        public static final Decide REFUSAL = new Decide(Policy.Decision.REFUSE_OLDER_MEMBERS);
+    }
 
     /** Changes nothing, but shows the others how many entries the proposer has applied. */
     record Compare(Wish wish) implements Change {}

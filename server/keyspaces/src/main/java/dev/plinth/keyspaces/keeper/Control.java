@@ -100,7 +100,7 @@ final class Control implements KeyspaceControl {
     @Override
     public CompletionStage<Void> decide(Policy.Decision decision) {
         Change change = new Change.Decide(decision);
-        if (!decision.restricts() || desk.store().policy().refusesOlderMembers()) {
+        if (!needsAllMembers(decision)) {
             return change(change);
         }
         return Survey.make(desk.main(), desk.host().peers(), 0)
@@ -110,9 +110,20 @@ final class Control implements KeyspaceControl {
                                 ? change(change)
                                 : CompletableFuture.failedStage(
                                         RefusedException.unmapped(
-                                                "all members must follow this restriction, but "
+                                                "all members must follow --admit and --older-members, but "
                                                         + String.join(", and ", older)
                                                         + "; upgrade, start or remove such a member first")));
+    }
+
+    /**
+     * A member of release 0.4.0 passes over a decision for good. After its upgrade, it would admit
+     * other clients than the rest, or undo the operator's permission of older members.
+     */
+    private boolean needsAllMembers(Policy.Decision decision) {
+        Policy policy = desk.store().policy();
+        return decision.restricts()
+                ? !desk.store().refusesOlderMembers()
+                : !policy.refusesOlderMembers() && !policy.after(decision).equals(policy);
     }
 
     /** Completes when clients can use an address. */

@@ -90,9 +90,9 @@ public final class MemberCatalog {
         return events;
     }
 
-    /** Whether the cluster keeps etcd and Plinth up to 0.4.0 out. Any thread. */
+    /** Whether this member keeps etcd and Plinth up to 0.4.0 out. Any thread. */
     public boolean refusesOlderMembers() {
-        return store.policy().refusesOlderMembers();
+        return store.refusesOlderMembers();
     }
 
     /** Whether the member needs a {@link Keeper}. Any thread. */

@@ -27,7 +27,9 @@ final class UpgradeWatch {
             isPaused = false;
             backoff.reset();
         }
-        if (!isAsking && !isPaused && isDue()) {
+        if (!isDue()) {
+            desk.kept().setOlderMembers(List.of());
+        } else if (!isAsking && !isPaused) {
             isAsking = true;
             desk.turns()
                     .then(
@@ -38,9 +40,7 @@ final class UpgradeWatch {
     }
 
     private boolean isDue() {
-        return desk.store().policy().olderMembers() == Policy.OlderMembers.UNDECIDED
-                && desk.comparisons().isCurrent()
-                && desk.store().catalog().access().awaitsUpgrade();
+        return desk.comparisons().isCurrent() && desk.store().awaitsUpgrade();
     }
 
     private void surveyed(Survey survey) {
@@ -51,10 +51,7 @@ final class UpgradeWatch {
         } else if (older.isEmpty()) {
             desk.turns()
                     .then(
-                            desk.kept()
-                                    .change(
-                                            new Change.Decide(
-                                                    Policy.Decision.REFUSE_OLDER_MEMBERS)),
+                            desk.kept().change(Change.Decide.REFUSAL),
                             _ -> {
                                 isAsking = false;
                                 backoff.reset();

@@ -31,7 +31,7 @@ public interface KeyspaceControl {
     CompletionStage<Void> update(String name, Address before, Address after, long quotaBytes);
 
     /**
-     * Changes the policy. A restriction needs all members, unless older ones are refused already.
+     * Changes the policy. That needs all members, unless older ones are refused already.
      */
     CompletionStage<Void> decide(Policy.Decision decision);
 

@@ -26,8 +26,9 @@ public interface LocalKeyspaces {
     }
 
     /**
-     * While the catalog {@linkplain dev.plinth.keyspaces.catalog.AccessRules#awaitsUpgrade awaits
-     * an upgrade}: for an operator, each member that was in the way when they were last asked.
+     * Describes each member because of which this one does not refuse older members yet. Empty
+     * unless the catalog {@linkplain dev.plinth.keyspaces.catalog.CatalogStore#awaitsUpgrade awaits
+     * an upgrade}.
      */
     default List<String> olderMembers() {
         return List.of();

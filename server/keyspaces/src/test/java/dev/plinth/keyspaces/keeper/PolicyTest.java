@@ -115,6 +115,40 @@ class PolicyTest {
     }
 
     @Test
+    void decisionThatAMemberWouldMissIsRefused_unlessItChangesNothing() {
+        three.ignoresPolicy = true;
+        create("shop", BY_NAME);
+        assertThatThrownBy(() -> await(one.control().decide(Policy.Decision.ALLOW_OLDER_MEMBERS)))
+                .hasMessageContaining("(m3) runs Plinth 0.4.0; upgrade");
+        assertThat(catalog().policy()).isEqualTo(Policy.NONE);
+
+        upgradeThree();
+        three.kill();
+        for (int i = 0; i < 2; i++) {
+            await(one.control().decide(Policy.Decision.ALLOW_OLDER_MEMBERS));
+            assertThat(one.store().refusesOlderMembers()).isFalse();
+        }
+    }
+
+    @Test
+    void memberThatHasRunAnOlderReleaseRefusesNobodyUntilAllAreUpgradedAgain() {
+        create("shop", BY_NAME);
+        assertThat(one.store().refusesOlderMembers()).isTrue();
+        three.ignoresPolicy = true;
+        one.store().suspendRefusal();
+        cluster.announce();
+        cluster.run(120);
+        assertThat(one.store().refusesOlderMembers()).isFalse();
+        assertThat(one.up().kept.olderMembers()).containsExactly("member 3 (m3) runs Plinth 0.4.0");
+
+        upgradeThree();
+        assertThat(one.store().refusesOlderMembers()).isTrue();
+        assertThat(one.up().kept.olderMembers()).isEmpty();
+        cluster.run(60);
+        assertThat(one.up().keeper.idleNanosMax()).isEqualTo(Long.MAX_VALUE);
+    }
+
+    @Test
     void clientOfAnExpiredKeyspaceDoesNotMoveToItsOtherOne_untilThatLosesItsPort() {
         Address events = new Address(1, List.of(), List.of("api"));
         long shop = create("shop", BY_NAME);
