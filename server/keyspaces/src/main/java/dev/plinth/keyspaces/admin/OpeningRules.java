@@ -45,7 +45,8 @@ record OpeningRules(Catalog now, List<Policy.Decision> decisions, List<String> o
             next = next.with(next.access().decide(decision));
         }
         // The catalog keeps a decision about older members only while names are in use.
-        if (decisions.contains(Policy.Decision.REFUSE_OLDER_MEMBERS) && !next.access().usesNames()) {
+        if (decisions.contains(Policy.Decision.REFUSE_OLDER_MEMBERS)
+                && !next.access().usesNames()) {
             throw RefusedException.unmapped(
                     "nothing was changed: older members can only be refused while the main store"
                             + " admits only listed clients, or a keyspace has a server name");

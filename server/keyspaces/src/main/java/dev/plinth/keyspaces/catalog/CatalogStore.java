@@ -226,8 +226,8 @@ public final class CatalogStore implements Addition {
 
     /**
      * Lets older members in until the cluster decides again to refuse them. An older release keeps
-     * the stored policy as it is, so after a return to one, that may say "refuse" in a cluster whose
-     * other members are all older. The member would cut itself off.
+     * the stored policy as it is, so after a return to one, that may say "refuse" in a cluster
+     * whose other members are all older. The member would cut itself off.
      */
     public synchronized void suspendRefusal() {
         isRefusalSuspended = content.policy().refusesOlderMembers();

@@ -23,12 +23,21 @@ public final class StoredCatalog {
     private StoredCatalog() {}
 
     /**
+     * The whole catalog, which is empty if the database has none.
+     *
+     * @param root the root bucket of the database
+     */
+    public static Catalog read(Bucket root) throws IOException {
+        return load(root, 0).catalog();
+    }
+
+    /**
      * The keyspaces that are not deleted, by name. During a restore, that is the one that serves.
      *
      * @param root the root bucket of the database
      */
     public static List<Keyspace> live(Bucket root) throws IOException {
-        Catalog catalog = load(root, 0).catalog();
+        Catalog catalog = read(root);
         return catalog.keyspaces().stream()
                 .filter(each -> each.equals(catalog.byName(each.name())))
                 .sorted(Comparator.comparing(Keyspace::name))

@@ -30,9 +30,7 @@ public interface KeyspaceControl {
     /** Changes a keyspace, or the names of the main store, unless its address has changed since. */
     CompletionStage<Void> update(String name, Address before, Address after, long quotaBytes);
 
-    /**
-     * Changes the policy. That needs all members, unless older ones are refused already.
-     */
+    /** Changes the policy. That needs all members, unless older ones are refused already. */
     CompletionStage<Void> decide(Policy.Decision decision);
 
     CompletionStage<Void> delete(long clusterId, long keepMillis);

@@ -52,7 +52,6 @@ class AccessFindingsTest {
                 .asString()
                 .endsWith("m3 is an etcd");
         assertThat(texts(named.with(Policy.NONE.after(Decision.ALLOW_OLDER_MEMBERS)))).hasSize(1);
-        assertThat(texts(named.with(Policy.NONE.after(Decision.REFUSE_OLDER_MEMBERS))))
-                .isEmpty();
+        assertThat(texts(named.with(Policy.NONE.after(Decision.REFUSE_OLDER_MEMBERS)))).isEmpty();
     }
 }

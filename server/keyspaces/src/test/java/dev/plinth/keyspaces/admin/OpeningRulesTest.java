@@ -26,12 +26,8 @@ class OpeningRulesTest {
 
     @Test
     void permissionOfOlderMembersThatWouldNotLastNeedsASecondCommand() throws RefusedException {
-        assertThatThrownBy(
-                        () ->
-                                after(
-                                        Catalog.EMPTY,
-                                        Decision.ADMIT_LISTED,
-                                        Decision.ALLOW_OLDER_MEMBERS))
+        assertThatThrownBy(() ->
+                        after(Catalog.EMPTY, Decision.ADMIT_LISTED, Decision.ALLOW_OLDER_MEMBERS))
                 .hasMessageContaining("second command");
         for (Catalog now : List.of(Catalog.EMPTY, after(Catalog.EMPTY, Decision.ADMIT_LISTED))) {
             assertThat(after(now, Decision.ALLOW_OLDER_MEMBERS).policy().olderMembers())

@@ -102,6 +102,11 @@ public record BackupKeyspaces(
         return later;
     }
 
+    @Override
+    public boolean hasAny() throws IOException {
+        return !target.within(FOLDER).folders().isEmpty();
+    }
+
     private boolean wasCreatedLater(String name) {
         try {
             Archive archive = archives.apply(target.within(FOLDER + "/" + name));

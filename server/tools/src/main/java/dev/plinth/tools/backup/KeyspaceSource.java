@@ -74,6 +74,11 @@ public interface KeyspaceSource {
     /** The names of the keyspaces that were created after the main store's state was stored. */
     List<String> later(Set<String> known) throws IOException;
 
+    /** Whether it has keyspaces of any time, which the restored state need not know. */
+    default boolean hasAny() throws IOException {
+        return false;
+    }
+
     /** What to give {@code --from} of {@code ctl keyspace restore}, with further flags. */
     String fromFlags();
 }

@@ -1,5 +1,6 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.StoredCatalog;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
@@ -23,6 +24,7 @@ import dev.plinth.server.state.storage.RestoredMember;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.LeftOut;
+import dev.plinth.tools.backup.RestoredAccess;
 import dev.plinth.tools.backup.SnapshotArchive;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
@@ -234,26 +236,18 @@ record SnapshotRestore(UtilContext context) {
                     Objects.requireNonNullElse(
                             CompatVersion.ofCluster(RestoredDatabase.clusterVersion(change)),
                             compat);
-            boolean isDropped = StoredCatalog.live(change.root()).size() < listed.size();
+            Catalog catalog = StoredCatalog.read(change.root());
             change.commit();
             KeyspaceSource source = main.keyspaces();
-            if (isDropped) {
-                context.console()
-                        .error(
-                                "Warning: with --compat-version %s, the restored cluster does not know %s"
-                                        .formatted(
-                                                compat.minor(),
-                                                LeftOut.names(
-                                                        listed.stream()
-                                                                .map(Keyspace::name)
-                                                                .toList())));
-            } else if (source == null) {
+            RestoredAccess.of(catalog, source == null ? KeyspaceSource.NONE : source)
+                    .forEach(context.console()::error);
+            if (source == null) {
                 LeftOut.warn(
                         context.console(),
                         listed,
                         "They do not run until you bring each back with plinth ctl keyspace restore. A backup, or the file of snapshot save --all-stores, restores all at once");
             }
-            return source == null || isDropped
+            return source == null
                     ? new Listed(List.of(), KeyspaceSource.NONE, version)
                     : new Listed(listed, source, version);
         }

@@ -2,11 +2,16 @@ package dev.plinth.tools.util;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.keyspaces.catalog.CatalogRows;
+import dev.plinth.keyspaces.catalog.StoredCatalog;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.codec.RevisionKey;
+import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.state.apply.AlarmStore;
+import dev.plinth.server.state.storage.RestoredDatabase;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
 import dev.plinth.walio.Replay;
@@ -179,6 +184,40 @@ class SnapshotRestoreTest {
                             Objects.requireNonNull(read.bucket(cluster)).get(AlarmStore.pauseKey())
                                     != null);
             assertThat(isPaused).isFalse();
+        }
+    }
+
+    @Test
+    void closedMainStoreStaysClosedWithALowerVersion() throws Exception {
+        try (Database closed =
+                        Database.open(
+                                new LinuxDisk(), folder.resolve("closed.db"), Options.defaults());
+                WriteTransaction change = closed.beginWrite()) {
+            RestoredDatabase.keepOnlyContent(change, "3.7.0");
+            Bucket cluster = change.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes());
+            cluster.put("downgrade".getBytes(StandardCharsets.UTF_8), new byte[1]);
+            // Format 1, no port, no server name, client name "a", only listed, older ones refused.
+            cluster.put(
+                    (CatalogRows.PREFIX + "main").getBytes(StandardCharsets.UTF_8),
+                    new byte[] {1, 0, 0, 1, 1, 'a', 1, 1});
+            change.commit();
+        }
+
+        assertThat(restore("closed.db --data-dir=data --skip-hash-check --compat-version=3.5"))
+                .as(this::errors)
+                .isZero();
+
+        assertThat(errors()).contains("the main store admits only client name a\n");
+        try (Database restored =
+                        Database.open(
+                                new LinuxDisk(),
+                                folder.resolve("data/member/snap/db"),
+                                Options.defaults());
+                WriteTransaction change = restored.beginWrite()) {
+            assertThat(StoredCatalog.read(change.root()).access().guardsMain()).isTrue();
+            assertThat(RestoredDatabase.clusterVersion(change)).isNull();
+            Bucket cluster = change.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes());
+            assertThat(cluster.get("downgrade".getBytes(StandardCharsets.UTF_8))).isNull();
         }
     }
 

@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 public final class RestoredDatabase {
     private static final byte[] CLUSTER_VERSION =
             "clusterVersion".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] DOWNGRADE = "downgrade".getBytes(StandardCharsets.US_ASCII);
 
     /** What clients have stored, and what is needed to read it. */
     private static final List<SchemaBucket> CONTENT =
@@ -103,12 +104,15 @@ public final class RestoredDatabase {
 
     /**
      * Forgets the cluster's version if the member is to run as an older release. It would refuse to
-     * start, and determines the version anew.
+     * start, and determines the version anew. The bucket's other rows stay, because the list of
+     * keyspaces among them decides who may reach the store.
      */
     public static void lowerVersion(WriteTransaction change, CompatVersion compat) {
         String version = clusterVersion(change);
         if (version != null && Versions.compare(version, compat.clusterVersion()) > 0) {
-            clear(change, SchemaBucket.CLUSTER);
+            Bucket cluster = change.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes());
+            cluster.delete(CLUSTER_VERSION);
+            cluster.delete(DOWNGRADE);
             change.createBucketIfMissing(SchemaBucket.META.nameBytes())
                     .delete(MetaKeys.storageVersion());
         }

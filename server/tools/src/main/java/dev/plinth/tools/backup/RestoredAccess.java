@@ -1,0 +1,83 @@
+package dev.plinth.tools.backup;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.shared.observe.SafeText;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/**
+ * Says whom the stores of a restored cluster admit. A restore cannot compare that with the cluster
+ * that it replaces, so it says who gets in, and leaves it to the operator to see who is new.
+ */
+public final class RestoredAccess {
+    private static final int NAMES_MAX = 20;
+    private static final String STRANGERS = "every client that no keyspace lists or has listed";
+
+    private RestoredAccess() {}
+
+    /** The lines to print. There are none if nothing shows that the cluster has had keyspaces. */
+    public static List<String> of(Catalog catalog, KeyspaceSource source) throws IOException {
+        if (catalog.equals(Catalog.EMPTY)) {
+            return source.hasAny()
+                    ? List.of(
+                            "Warning: this state knows no keyspaces, although the backup has some. The main"
+                                    + " store will admit every client, including their tenants. To prevent"
+                                    + " that, run plinth ctl keyspace update main --client-name NAMES --admit"
+                                    + " listed before clients can reach it")
+                    : List.of();
+        }
+        List<String> lines = new ArrayList<>();
+        lines.add(
+                "Clients get the access that they had in the restored state, even if you have shut"
+                        + " them out since:");
+        lines.add(
+                "  the main store admits "
+                        + (catalog.access().guardsMain()
+                                ? only(catalog.main().clientNames())
+                                : STRANGERS));
+        List<Keyspace> live =
+                catalog.keyspaces().stream()
+                        .filter(each -> each.equals(catalog.byName(each.name())))
+                        .toList();
+        List<String> open =
+                live.stream()
+                        .filter(each -> each.address().clientNames().isEmpty())
+                        .map(Keyspace::name)
+                        .sorted()
+                        .toList();
+        if (!open.isEmpty()) {
+            lines.add("  " + STRANGERS + " can reach " + LeftOut.names(open));
+        }
+        List<String> tenants =
+                live.stream().flatMap(each -> each.address().clientNames().stream()).toList();
+        if (!tenants.isEmpty()) {
+            lines.add(
+                    "  the keyspaces with client names admit "
+                            + only(tenants)
+                            + "; plinth ctl keyspace list shows which admits whom");
+        }
+        if (catalog.access().usesNames()) {
+            lines.add(
+                    "  etcd and Plinth up to 0.4.0 may give the main store to tenants, so do not"
+                            + " start them on this directory while tenants can connect");
+        }
+        return lines;
+    }
+
+    private static String only(List<String> clientNames) {
+        List<String> names = clientNames.stream().distinct().sorted().toList();
+        if (names.isEmpty()) {
+            return "only clients of a unix:// socket";
+        }
+        int more = names.size() - NAMES_MAX;
+        return (names.size() == 1 ? "only client name " : "only client names ")
+                + names.stream()
+                        .limit(NAMES_MAX)
+                        .map(SafeText::of)
+                        .collect(Collectors.joining(", "))
+                + (more > 0 ? " and " + more + " more" : "");
+    }
+}

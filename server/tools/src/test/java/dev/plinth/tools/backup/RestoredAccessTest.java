@@ -1,0 +1,56 @@
+package dev.plinth.tools.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import java.io.IOException;
+import java.lang.reflect.Proxy;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class RestoredAccessTest {
+    private static Keyspace keyspace(String name, int id, String... clients) {
+        Address address = new Address(id, List.of(), List.of(clients));
+        return new Keyspace(name, id, Keyspace.State.ACTIVE, address, 0, 1, Map.of(), 0);
+    }
+
+    private static String text(Catalog catalog) throws IOException {
+        return String.join("\n", RestoredAccess.of(catalog, KeyspaceSource.NONE));
+    }
+
+    @Test
+    void stateWithoutKeyspacesIsOnlyMentionedIfTheBackupHasSome() throws IOException {
+        assertThat(text(Catalog.EMPTY)).isEmpty();
+        KeyspaceSource withKeyspaces =
+                (KeyspaceSource)
+                        Proxy.newProxyInstance(
+                                KeyspaceSource.class.getClassLoader(),
+                                new Class<?>[] {KeyspaceSource.class},
+                                (_, _, _) -> true);
+        assertThat(RestoredAccess.of(Catalog.EMPTY, withKeyspaces))
+                .singleElement()
+                .asString()
+                .contains("will admit every client, including their tenants");
+    }
+
+    @Test
+    void openStoresAndListedClientsAreNamed() throws IOException {
+        Catalog open = Catalog.EMPTY.with(keyspace("events", 1));
+        assertThat(text(open))
+                .contains("the main store admits every client", "can reach keyspace events")
+                .doesNotContain("etcd");
+
+        Catalog named =
+                open.with(keyspace("shop", 2, "till", "api"))
+                        .withMain(new Address(0, List.of(), List.of("admin")));
+        assertThat(text(named))
+                .contains(
+                        "the main store admits only client name admin\n",
+                        "can reach keyspace events\n",
+                        "admit only client names api, till;",
+                        "etcd");
+    }
+}
