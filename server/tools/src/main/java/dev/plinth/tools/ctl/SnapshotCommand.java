@@ -126,11 +126,12 @@ record SnapshotCommand(CtlContext context) {
                         context.environment(),
                         context.directory(),
                         "");
-        List<String> failed =
+        AllStoresSaver.Saved saved =
                 new AllStoresSaver(run).save(name, out -> receive(session, out, deadline));
-        session.console().println("Snapshot saved at " + name);
-        if (!failed.isEmpty()) {
-            throw ToolFailure.error("the file lacks these keyspaces: " + String.join(", ", failed));
+        session.console().println("Snapshot saved at " + saved.file());
+        if (!saved.failed().isEmpty()) {
+            throw ToolFailure.error(
+                    "the file lacks these keyspaces: " + String.join(", ", saved.failed()));
         }
     }
 

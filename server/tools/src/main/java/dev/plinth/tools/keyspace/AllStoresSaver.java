@@ -28,8 +28,15 @@ public record AllStoresSaver(Invocation run) {
         void writeTo(OutputStream out) throws CallFailure, IOException;
     }
 
-    /** Returns the names of the keyspaces that could not be saved. The file has all others. */
-    public List<String> save(String file, MainStore main) throws CallFailure, IOException {
+    /**
+     * The result of saving.
+     *
+     * @param file the name that the file has got
+     * @param failed the keyspaces that could not be saved. The file has all others
+     */
+    public record Saved(String file, List<String> failed) {}
+
+    public Saved save(String file, MainStore main) throws CallFailure, IOException {
         try (Members members = new Members(run.flags(), run.settings());
                 SnapshotFile out = new SnapshotFile(run.directory(), file)) {
             // First, so that the main store's snapshot lists each keyspace that the file has.
@@ -71,8 +78,11 @@ public record AllStoresSaver(Invocation run) {
             }
             zip.finish();
             zip.flush();
+            if (!failed.isEmpty()) {
+                return new Saved(out.finishIncomplete(), failed);
+            }
             out.finish();
-            return failed;
+            return new Saved(file, failed);
         }
     }
 }

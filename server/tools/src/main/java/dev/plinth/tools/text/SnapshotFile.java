@@ -18,7 +18,7 @@ import java.util.EnumSet;
 public final class SnapshotFile implements AutoCloseable {
     private final String name;
     private final Path part;
-    private final Path whole;
+    private final Path directory;
     private final FileChannel channel;
 
     /**
@@ -27,7 +27,7 @@ public final class SnapshotFile implements AutoCloseable {
     public SnapshotFile(Path directory, String name) throws IOException {
         this.name = name;
         this.part = directory.resolve(name + ".part");
-        this.whole = directory.resolve(name);
+        this.directory = directory;
         try {
             channel =
                     FileChannel.open(
@@ -53,13 +53,28 @@ public final class SnapshotFile implements AutoCloseable {
 
     /** Gives the file its name, durably. */
     public void finish() throws IOException {
+        finishAs(name);
+    }
+
+    /**
+     * Finishes a file that lacks something, without replacing an earlier snapshot. Returns its
+     * name.
+     */
+    public String finishIncomplete() throws IOException {
+        String target = Files.exists(directory.resolve(name)) ? name + ".incomplete" : name;
+        finishAs(target);
+        return target;
+    }
+
+    private void finishAs(String target) throws IOException {
+        Path whole = directory.resolve(target);
         channel.force(true);
         try {
             Files.move(part, whole, StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
             throw new IOException(
                     "could not rename %s to %s (%s)"
-                            .formatted(name + ".part", name, FileErrors.text("rename", part, e)),
+                            .formatted(name + ".part", target, FileErrors.text("rename", part, e)),
                     e);
         }
         Path folder = whole.toAbsolutePath().getParent();

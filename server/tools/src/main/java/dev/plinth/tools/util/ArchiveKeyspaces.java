@@ -18,8 +18,7 @@ import java.util.zip.ZipException;
  *
  * @param fromFlags the file, as the operator has named it
  */
-record ArchiveKeyspaces(SnapshotArchive archive, boolean skipsCheck, String fromFlags)
-        implements KeyspaceSource {
+record ArchiveKeyspaces(SnapshotArchive archive, String fromFlags) implements KeyspaceSource {
     /** The same on each member that restores the same snapshot. */
     static State stateOf(ZipEntry entry) {
         return State.of(entry.getName() + " with CRC " + Long.toHexString(entry.getCrc()));
@@ -44,7 +43,13 @@ record ArchiveKeyspaces(SnapshotArchive archive, boolean skipsCheck, String from
             @Override
             public State writeTo(Path database) throws IOException, LackingException {
                 try {
-                    SnapshotCopy.copy(archive.zip(), saved.entry(), database, skipsCheck, _ -> {});
+                    // Only the hash tells a keyspace that could not be saved from an empty one.
+                    SnapshotCopy.copy(
+                            archive.zip(),
+                            saved.entry(),
+                            database,
+                            /* skipsCheck= */ false,
+                            _ -> {});
                     return state;
                 } catch (ToolFailure
                         | ZipException

@@ -170,7 +170,12 @@ public final class PreparedSnapshot implements AutoCloseable {
                             "%s has no keyspace %s; to use another one's snapshot, unpack it with unzip"
                                     .formatted(from, keyspace));
                 }
-                SnapshotCopy.copy(archive, saved.entry(), database, skipsCheck, context.console());
+                SnapshotCopy.copy(
+                        archive,
+                        saved.entry(),
+                        database,
+                        /* skipsCheck= */ false,
+                        context.console());
                 return;
             }
         }

@@ -117,7 +117,9 @@ final class RestoreFolders implements AutoCloseable {
         String noted =
                 new String(Channels.newInputStream(file).readAllBytes(), StandardCharsets.UTF_8);
         if (noted.isEmpty()) {
-            requireFreeLog();
+            if (isResumed) {
+                requireFreeLog();
+            }
             Channels.newOutputStream(file).write(own.getBytes(StandardCharsets.UTF_8));
             file.force(true);
             disk.syncDirectory(dir.root());
@@ -125,8 +127,16 @@ final class RestoreFolders implements AutoCloseable {
             throw ToolFailure.error(
                     "the unfinished restore in %s has its log in %s; give the same --wal-dir, or delete both"
                             .formatted(dir.root(), SafeText.of(noted)));
+        } else if (!own.equals("member/wal") && hasSegments()) {
+            // A restore writes the log last, so this is probably one that an operator has put back.
+            throw ToolFailure.error("wal-dir \"" + dir.wal() + "\" has a log; move it aside");
         }
         isOwner = true;
+    }
+
+    private boolean hasSegments() {
+        return Objects.requireNonNullElse(names(dir.wal()), List.<String>of()).stream()
+                .anyMatch(name -> name.endsWith(".wal"));
     }
 
     private static boolean lock(FileChannel file) throws IOException {

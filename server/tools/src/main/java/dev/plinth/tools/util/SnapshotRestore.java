@@ -138,7 +138,7 @@ record SnapshotRestore(UtilContext context) {
                                     context.console());
                             return new Written(
                                     ArchiveKeyspaces.stateOf(archive.main()),
-                                    new ArchiveKeyspaces(archive, skipsCheck, file));
+                                    new ArchiveKeyspaces(archive, file));
                         }
                         SnapshotCopy.copy(path, database, skipsCheck, context.console());
                         CopiedChecksums.require(context.disk(), path, database);
