@@ -127,7 +127,7 @@ public final class Bootstrap {
                 life.settings(dir.hasWal());
             }
             PeerPort peerPort = peerPort(sockets, ports, parts);
-            StartPlan plan = extensions.plan(new Starting(disk, dir, damage, peerPort));
+            StartPlan plan = extensions.plan(new Starting(disk, dir, damage, peerPort, ports));
             ClusterPlan cluster =
                     plan.cluster() != null || dir.hasWal() ? plan.cluster() : plan(peerPort);
             dir.prepare();
@@ -205,7 +205,8 @@ public final class Bootstrap {
         new Assembly(around, lifecycle, parts, sockets, ports, peerPort, extensions).start(engine);
     }
 
-    private record Starting(Disk disk, DataDir dir, @Nullable String damage, PeerPort port)
+    private record Starting(
+            Disk disk, DataDir dir, @Nullable String damage, PeerPort port, BoundPorts ports)
             implements StartingMember {
         @Override
         public PeerHttp http() {
@@ -215,6 +216,9 @@ public final class Bootstrap {
         @Override
         public Listening listen(List<ListenUrl> urls, PeerRouter.Endpoint endpoint)
                 throws StartException {
+            // A repair or an admission can take long, so clients should try another member.
+            ports.client().forEach(BoundPorts.Port::turnAway);
+            ports.clientHttp().forEach(BoundPorts.Port::turnAway);
             return port.listenMeanwhile(urls, endpoint);
         }
     }

@@ -19,8 +19,8 @@ public final class ProcessEnd {
     /** Ends the process without its shutdown hooks. */
     static void halt(Log log, int code, Runnable lastStep) {
         try {
-            log.drain();
             lastStep.run();
+            log.drain();
             exitIfBlocked(code);
         } finally {
             Runtime.getRuntime().halt(code);
