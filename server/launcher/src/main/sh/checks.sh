@@ -78,7 +78,9 @@ check_directory() {
 # they use the path of an open file descriptor instead, which the JVM inherits.
 check_installation() {
   for folder in "$dist" "$java"; do
-    is_decodable "$folder" || fail "Java cannot run from a path that is not UTF-8, such as $folder; rename the folder"
+    # BusyBox's grep, which has no -V, takes all but ASCII for undecodable.
+    is_decodable "$folder" || ! grep -V >/dev/null 2>&1 ||
+      fail "Java cannot run from a path that is not UTF-8, such as $folder; rename the folder"
   done
   case $java in *:*) fail "Java cannot run from a path with a colon, such as $java; rename the folder" ;; esac
   case $dist/ in

@@ -50,7 +50,13 @@ is_left_out() {
 }
 
 is_secret() {
-  case $1 in *[Pp]assword*=* | *[Ss]ecret*=* | *[Tt]oken*=* | *[Kk]ey=* | *[Hh]eaders=*) return 0 ;; esac
+  case $1 in
+    -XX:*) return 1 ;;
+    *[Pp]ass*=* | *PASS*=* | *[Pp]wd*=* | *[Ss]ecret*=* | *SECRET*=* | *[Tt]oken*=* | *TOKEN*=* | *[Kk]ey=* | *KEY*=* | \
+      *[Cc]redential*=* | *[Hh]eaders=* | *://*@*)
+      return 0
+      ;;
+  esac
   return 1
 }
 

@@ -95,6 +95,9 @@ record_classes() {
 # modules. It is made with the path /proc/self/cwd, which is the same for every build. The archive of a checkout is used
 # where it was made, so it contains the modules too.
 archive_classes() {
+  # The size of the heap changes the bytes of an archive, so it must not follow this machine's limits.
+  # shellcheck disable=SC2034  # flags.sh uses them
+  user_options=" " has_unseen_limit=
   lists=$(cd "$1" && pwd)
   dump="-Xshare:dump -Xms1g -Xmx1g -Xmn512m -XX:MetaspaceSize=512m -Xlog:cds=error -Xlog:aot=error"
   cd "$dist" || exit
