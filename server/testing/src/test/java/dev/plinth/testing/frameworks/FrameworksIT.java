@@ -34,7 +34,6 @@ import org.junit.jupiter.api.io.TempDir;
 class FrameworksIT {
     private static final String CHOSEN = System.getProperty("plinth.projects", Sizes.of("", ".*"));
     private static final Duration LIMIT = Duration.ofMinutes(30);
-    private static final Duration DOWNLOAD_LIMIT_OF_SLICE = Duration.ofSeconds(40);
     private static final Pattern FAILED = Pattern.compile("<(error|failure)\\b");
     private static final Pattern EXPLAINED =
             Pattern.compile(
@@ -53,14 +52,8 @@ class FrameworksIT {
         List<Project> controls =
                 projects.stream().map(Project::framework).distinct().map(Project::control).toList();
         try (Maven maven = new Maven(folder)) {
-            // The controls download all that the slice needs. If they fail, that says nothing about
-            // the test server, so the gate goes on with only ShadedJarIT.
-            boolean isReady = maven.test(controls, true, isSlice ? DOWNLOAD_LIMIT_OF_SLICE : LIMIT);
-            if (isSlice && !isReady) {
-                System.out.println("not tested, because the framework is not available:");
-                System.out.println(maven.output());
-                return Stream.empty();
-            }
+            // The controls download all that the slice needs.
+            boolean isReady = maven.test(controls, true, LIMIT);
             assertThat(isReady).as(maven.output()).isTrue();
             boolean hasRun = maven.test(projects, !isSlice, LIMIT);
             System.out.println(maven.output());
