@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -53,13 +54,16 @@ class DoorwayTest {
                         WholeMember.config(List.of()),
                         _ -> Meter.NONE,
                         List.of());
-        // Only methods that return services are called.
+        // The other methods that are called return services.
         ClientPorts ports =
                 (ClientPorts)
                         Proxy.newProxyInstance(
                                 getClass().getClassLoader(),
                                 new Class<?>[] {ClientPorts.class},
-                                (_, _, _) -> services);
+                                (_, method, _) ->
+                                        method.getName().equals("mainServed")
+                                                ? CompletableFuture.completedFuture(null)
+                                                : services);
         keyspaces.running.put(1L, replica(1));
         keyspaces.running.put(2L, replica(2));
         keyspaces.set(

@@ -139,8 +139,13 @@ class SnapshotRestoreTest {
         }
         assertThat(restore("snapshot.db --data-dir=data")).isOne();
         assertThat(errors()).contains("another restore is writing", "give the same --wal-dir");
+
+        // It cannot tell its own finished log from one that an operator has put there.
+        assertThat(restore("snapshot.db --data-dir=data --wal-dir=log")).isOne();
+        assertThat(errors()).contains("has a log; move it aside");
         assertThat(log).isDirectoryContaining("glob:**.wal");
 
+        Files.move(log, folder.resolve("aside"));
         assertThat(restore("snapshot.db --data-dir=data --wal-dir=log")).as(this::errors).isZero();
         assertThat(folder.resolve("data").toFile().list()).containsExactly("member");
     }
