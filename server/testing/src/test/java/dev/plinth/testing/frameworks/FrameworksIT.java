@@ -52,10 +52,9 @@ class FrameworksIT {
         List<Project> controls =
                 projects.stream().map(Project::framework).distinct().map(Project::control).toList();
         try (Maven maven = new Maven(folder)) {
-            // The controls download all that the slice needs.
-            boolean isReady = maven.test(controls, true, LIMIT);
+            boolean isReady = maven.test(controls, LIMIT);
             assertThat(isReady).as(maven.output()).isTrue();
-            boolean hasRun = maven.test(projects, !isSlice, LIMIT);
+            boolean hasRun = maven.test(projects, LIMIT);
             System.out.println(maven.output());
             assertThat(hasRun).as(maven.output()).isTrue();
         }

@@ -23,8 +23,7 @@ final class Maven implements AutoCloseable {
     }
 
     /** Returns whether the build ended in time and all tests ran. Their reports say how. */
-    boolean test(List<Project> projects, boolean mayDownload, Duration limit)
-            throws IOException, InterruptedException {
+    boolean test(List<Project> projects, Duration limit) throws IOException, InterruptedException {
         StringBuilder modules = new StringBuilder();
         for (Project project : projects) {
             project.write(folder);
@@ -49,9 +48,6 @@ final class Maven implements AutoCloseable {
         command.add("-Dsurefire.rerunFailingTestsCount=2");
         command.add("-Dmaven.test.redirectTestOutputToFile");
         command.add("-Dmaven.repo.local=" + repository);
-        if (!mayDownload) {
-            command.add("--offline");
-        }
         ProcessBuilder builder =
                 new ProcessBuilder(command)
                         .directory(folder.toFile())
