@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 public final class Departure implements Duty {
     private static final long REMOVAL_NANOS_MAX = TimeUnit.SECONDS.toNanos(45);
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long REMOVAL_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final long NEVER = Long.MAX_VALUE;
 
     /** Long enough for an election. After that, a restart may be what the cluster needs. */
@@ -62,7 +63,7 @@ public final class Departure implements Duty {
         } else if (now >= removalDueAt && mayStop.complete(null)) {
             pod.log.warn("stopping although the cluster has not removed this member");
         }
-        return isBegun && !mayStop.isDone() && removalDueAt == NEVER && now >= surveyAt;
+        return isBegun && !mayStop.isDone() && now >= surveyAt;
     }
 
     @Override
@@ -84,13 +85,18 @@ public final class Departure implements Duty {
     @Override
     public Step decide(Survey survey, long now) {
         SetSize known = size;
-        if (known != null && known.excludes(pod.names.own())) {
-            // A pod that has to leave keeps voting until the leader has removed it.
+        if (known != null && !known.excludes(pod.names.own())) {
+            // If the set has grown again, nobody will remove this member.
+            removalDueAt = NEVER;
+        } else if (known != null && removalDueAt == NEVER) {
             pod.log.info(
                     "the StatefulSet was scaled down; waiting to be removed",
                     "replicas",
                     known.wanted());
             removalDueAt = now + REMOVAL_NANOS_MAX;
+        }
+        if (removalDueAt != NEVER) {
+            // A pod that has to leave keeps voting until the leader has removed it.
             return new Step.Wait("");
         }
         // Without a size, the release or its namespace may be gone.
@@ -111,7 +117,7 @@ public final class Departure implements Duty {
 
     @Override
     public void waits(String reason, long now) {
-        surveyAt = now + PAUSE_NANOS;
+        surveyAt = now + (removalDueAt == NEVER ? PAUSE_NANOS : REMOVAL_PAUSE_NANOS);
         needed.because(
                 reason.isEmpty() ? "" : reason + "; see \"Upgrades\" in docs/operate/helm.md");
     }
