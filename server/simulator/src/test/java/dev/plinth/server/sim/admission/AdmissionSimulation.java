@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * <ol>
  *   <li>They come while members crash, pause and lose each other.
  *   <li>The faults end, and more of them come. A polite client now makes a call of each kind, and
- *       each must be served within a bound.
+ *       each must be served within a bound. It repeats a request only if the others have sent as
+ *       much as may wait for memory, because the member cannot yet tell which of them have paused.
  *   <li>All clients leave. Every account of every member must return to zero.
  * </ol>
  *
@@ -72,6 +73,7 @@ public final class AdmissionSimulation {
     private final Nemesis nemesis;
     private final Requests requests;
     private final RudeClients rude;
+    private final int budgetBytes;
     private int politeCalls;
     private int pauseChecks;
     private long longestCallNanos;
@@ -98,10 +100,11 @@ public final class AdmissionSimulation {
         this.options = drawOptions(random);
         this.time = new Timeline(trace);
         int requestBytesMax = (128 + random.nextInt(128)) << 10;
+        this.budgetBytes = (2048 + random.nextInt(2048)) << 10;
         List<String> limits =
                 List.of(
                         "--max-request-bytes=" + requestBytesMax,
-                        "--memory-budget-bytes=" + ((2048 + random.nextInt(2048)) << 10));
+                        "--memory-budget-bytes=" + budgetBytes);
         SimulatedMember.Identity identity =
                 (index, url) -> {
                     List<String> flags = new ArrayList<>(options.clusterFlags(index, url));
@@ -270,11 +273,10 @@ public final class AdmissionSimulation {
         for (SimulatedCall open : port(index).openCalls()) {
             bound += NANOS_PER_RUDE_CALL + open.conduct().readingNanos(Requests.RESPONSE_BYTES_MAX);
         }
-        SimulatedCall call = start(request, index, conduct);
-        BooleanSupplier hasAll = () -> call.pairs() >= request.pairs();
-        if (!await(
-                bound, () -> call.status() != null || (call.isWatch() && hasAll.getAsBoolean()))) {
-            throw new Violation("polite client", call + " waits for over " + bound / SECOND + " s");
+        SimulatedCall call = awaitEnd(request, index, conduct, begun + bound);
+        while (isRefusedAtTheLimit(call, index)) {
+            var _ = await(SECOND, () -> false);
+            call = awaitEnd(request, index, conduct, begun + bound);
         }
         longestCallNanos = Math.max(longestCallNanos, time.now() - begun);
         Status status = call.status();
@@ -285,6 +287,29 @@ public final class AdmissionSimulation {
         } else if (call.pairs() != request.pairs()) {
             throw new Violation("polite client", call + " gets " + call.pairs() + " pairs");
         }
+    }
+
+    /** Makes a call, and waits until it has ended, or until a watch has all its events. */
+    private SimulatedCall awaitEnd(Request request, int index, Conduct conduct, long deadline) {
+        SimulatedCall call = start(request, index, conduct);
+        BooleanSupplier hasEnded =
+                () -> call.status() != null || (call.isWatch() && call.pairs() >= request.pairs());
+        if (!await(deadline - time.now(), hasEnded)) {
+            throw new Violation("polite client", call + " is not served within its bound");
+        }
+        return call;
+    }
+
+    /** Whether a call has met the limit that the manual states for requests that wait. */
+    private boolean isRefusedAtTheLimit(SimulatedCall call, int index) {
+        Status status = call.status();
+        long sent = call.sentBytes();
+        for (SimulatedCall open : port(index).openCalls()) {
+            sent += open.sentBytes();
+        }
+        return status != null
+                && String.valueOf(status.getDescription()).endsWith("too many wait already")
+                && sent > budgetBytes * 2L / 3;
     }
 
     /** Lets time pass until the condition holds. Returns false if it does not in time. */

@@ -110,6 +110,10 @@ final class SimulatedCall extends Call {
         return isOver ? end : null;
     }
 
+    int sentBytes() {
+        return sentBytes;
+    }
+
     Conduct conduct() {
         return conduct;
     }
