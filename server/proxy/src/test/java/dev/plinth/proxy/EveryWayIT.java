@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Random;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -45,6 +46,7 @@ class EveryWayIT {
     private static final String ONLY = System.getProperty("plinth.ways.only", ".*");
     private static final long SEED = Long.getLong("plinth.ways.seed", 1);
     private static final List<String> PLINTH = List.of(Launcher.program().toString(), "server");
+    private static final Pattern NOISE = Pattern.compile("io\\.netty|io\\.grpc|retry connecting");
 
     private enum Dialler {
         CTL,
@@ -230,14 +232,18 @@ class EveryWayIT {
         }
     }
 
-    /** Two members only serve if each reaches the other. */
+    /** Two members only serve if each reaches the other. Plinth's first one starts alone. */
     private void peers(List<String> program, Way way, boolean isReal) {
         int[] ports = {LoopbackPorts.free(), LoopbackPorts.free()};
-        try (ServerProcess one = peer(program, way, ports, 0);
-                ServerProcess other = peer(program, way, ports, 1)) {
-            for (ServerProcess server : List.of(one, other)) {
-                server.awaitStartLine("ready to serve client requests");
-                requireQuiet(server, isReal);
+        try (ServerProcess one = peer(program, way, ports, 0)) {
+            if (!isReal) {
+                one.awaitStartLine("prober detected unhealthy status");
+            }
+            try (ServerProcess other = peer(program, way, ports, 1)) {
+                for (ServerProcess server : List.of(one, other)) {
+                    server.awaitStartLine("ready to serve client requests");
+                    requireQuiet(server, isReal);
+                }
             }
         }
     }
@@ -260,8 +266,8 @@ class EveryWayIT {
     private static void requireQuiet(ServerProcess server, boolean isReal) {
         if (!isReal) {
             assertThat(server.log())
-                    .allMatch(line -> line.startsWith("{"))
-                    .noneMatch(line -> line.matches(".*(io\\.netty|io\\.grpc|retry connecting).*"));
+                    .filteredOn(line -> !line.startsWith("{") || NOISE.matcher(line).find())
+                    .isEmpty();
         }
     }
 

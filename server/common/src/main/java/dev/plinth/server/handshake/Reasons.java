@@ -1,13 +1,18 @@
 package dev.plinth.server.handshake;
 
 import dev.plinth.server.x509.RefusedCertificate;
+import java.io.FileNotFoundException;
 import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /** Turns exceptions into messages for the operator. */
 public final class Reasons {
+    private static final String CLOSED = "the connection was closed";
+
     private Reasons() {}
 
     /** Why a file cannot be read, in Go's words for the usual cases. */
@@ -17,6 +22,29 @@ public final class Reasons {
             case AccessDeniedException e -> "open " + e.getFile() + ": permission denied";
             default -> String.valueOf(failure.getMessage());
         };
+    }
+
+    /** Why a connection or a request failed, without the names of the exceptions that wrap it. */
+    public static String ofConnection(@Nullable Throwable failure) {
+        Throwable inner = failure;
+        while (inner != null && isWrapper(inner)) {
+            inner = inner.getCause();
+        }
+        return switch (inner) {
+            case null -> CLOSED;
+            case SSLException e -> ofHandshake(e);
+            case Throwable e when e.getMessage() != null -> String.valueOf(e.getMessage());
+            // Netty gives these two no message. The first means that a Unix socket is missing.
+            case FileNotFoundException _ -> "connect: no such file or directory";
+            case ClosedChannelException _ -> CLOSED;
+            default -> inner.getClass().getSimpleName();
+        };
+    }
+
+    private static boolean isWrapper(Throwable failure) {
+        Throwable cause = failure.getCause();
+        return cause != null
+                && (failure.getMessage() == null || failure.getMessage().equals(cause.toString()));
     }
 
     /** Why a handshake failed. The engines wrap the message that says so in several others. */

@@ -1,5 +1,6 @@
 package dev.plinth.server.replication.peer;
 
+import dev.plinth.server.handshake.Reasons;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.PeerUrl;
 import io.netty.buffer.ByteBuf;
@@ -76,7 +77,7 @@ final class SnapshotUpload implements WritableByteChannel {
                 surroundings.dialer().connect(url, surroundings.dialer().nextLoop(), new Events());
         connecting.awaitUninterruptibly();
         if (!connecting.isSuccess()) {
-            throw new IOException(String.valueOf(connecting.cause().getMessage()));
+            throw new IOException(Reasons.ofConnection(connecting.cause()));
         }
         channel = connecting.getNow();
         SnapshotTransfers settings = surroundings.snapshots();
@@ -278,7 +279,7 @@ final class SnapshotUpload implements WritableByteChannel {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            change(false, String.valueOf(cause.getMessage()));
+            change(false, Reasons.ofConnection(cause));
             var _ = context.close();
         }
 

@@ -2,6 +2,7 @@ package dev.plinth.server.replication.peer;
 
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
+import dev.plinth.server.handshake.Reasons;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.peer.codec.StreamDecoder;
 import dev.plinth.server.replication.peer.codec.StreamFormatException;
@@ -465,14 +466,14 @@ final class StreamReader {
                             "remote-peer-id",
                             MemberIds.text(memberId),
                             "error",
-                            String.valueOf(cause));
+                            Reasons.ofConnection(cause));
             var _ = context.close();
         }
 
         /** The connection could not be opened. */
         private void failed(Throwable cause) {
             urls.failed(url);
-            status.deactivate("dial " + kind.path(), String.valueOf(cause.getMessage()));
+            status.deactivate("dial " + kind.path(), Reasons.ofConnection(cause));
             if (isRefusal(cause)) {
                 refused.run();
             }

@@ -1,6 +1,7 @@
 package dev.plinth.server.replication.peer;
 
 import dev.plinth.raft.Message;
+import dev.plinth.server.handshake.Reasons;
 import dev.plinth.server.replication.peer.codec.StreamEncoder;
 import dev.plinth.server.replication.peer.codec.StreamKind;
 import dev.plinth.server.shared.observe.Log;
@@ -138,7 +139,7 @@ final class StreamWriter {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            lost(String.valueOf(cause.getMessage()));
+            lost(Reasons.ofConnection(cause));
         }
 
         private void lost(String reason) {

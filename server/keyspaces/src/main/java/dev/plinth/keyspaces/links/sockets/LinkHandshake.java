@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.links.Connection;
 import dev.plinth.keyspaces.links.Dialer;
 import dev.plinth.keyspaces.links.Lane;
 import dev.plinth.keyspaces.links.Links;
+import dev.plinth.server.handshake.Reasons;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
@@ -234,7 +235,7 @@ final class LinkHandshake implements Dialer {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            connection.closed(String.valueOf(cause));
+            connection.closed(Reasons.ofConnection(cause));
         }
     }
 }
