@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces;
 
 import dev.plinth.keyspaces.admin.KeyspaceAdmin;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.MemberDoors;
 import dev.plinth.keyspaces.entrance.Entrance;
 import dev.plinth.keyspaces.keeper.KeptKeyspaces;
@@ -89,6 +90,7 @@ final class MemberKeyspaces implements AutoCloseable {
                         member.services(),
                         this::forAdmin);
         admin.attach(member::serve);
+        member.serveStream(KeyspaceCalls.SNAPSHOT, admin.snapshots());
         member.opened().parts().onClose("transfers of keyspaces", admin);
     }
 

@@ -15,6 +15,7 @@ import dev.plinth.server.boot.formation.FirstElection;
 import dev.plinth.server.boot.process.LifeLog;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.boot.process.OldGenerationWatch;
+import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.Fairness;
@@ -372,6 +373,13 @@ final class Assembly {
                 MethodDescriptor<StringValue, StringValue> method,
                 UnaryHandler.Method<StringValue> handler) {
             clients.add(method, handler);
+        }
+
+        @Override
+        public void serveStream(
+                MethodDescriptor<StringValue, ?> method,
+                ServerStreamHandler.Method<StringValue> handler) {
+            clients.addStream(method, handler);
         }
 
         @Override

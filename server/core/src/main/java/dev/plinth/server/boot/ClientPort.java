@@ -4,6 +4,7 @@ import com.google.protobuf.StringValue;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.process.PortCheck;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.http.HttpListener;
@@ -81,6 +82,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private volatile MetricsHttp.Screen screen = MetricsHttp.Screen.NONE;
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
             insightCalls = new LinkedHashMap<>();
+    private final Map<MethodDescriptor<StringValue, ?>, ServerStreamHandler.Method<StringValue>>
+            addedStreams = new LinkedHashMap<>();
 
     // How many of the configured URLs accept connections.
     private int ownListeners;
@@ -171,6 +174,13 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         insightCalls.put(method, handler);
     }
 
+    /** Call this before {@link #serve}. */
+    synchronized void addStream(
+            MethodDescriptor<StringValue, ?> method,
+            ServerStreamHandler.Method<StringValue> handler) {
+        addedStreams.put(method, handler);
+    }
+
     /** Starts the listeners for metrics and health. */
     synchronized void serveMetrics(StatusEndpoints endpoints) throws StartException {
         for (ListenUrl url : config.listeners().metrics()) {
@@ -213,7 +223,11 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         StoreServices store =
                 shared.ofMember(
                         new StoreServices.Store(
-                                context, watchdog, insightCalls, UnaryOperator.identity()));
+                                context,
+                                watchdog,
+                                insightCalls,
+                                addedStreams,
+                                UnaryOperator.identity()));
         var _ = store.startTimers();
         router.leadTo(store.destination());
         main.complete(store);

@@ -4,6 +4,7 @@ import com.google.protobuf.StringValue;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replicas;
+import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
@@ -77,6 +78,11 @@ public final class KeyspaceAdmin implements AutoCloseable {
                         KeyspaceCalls.FORWARD)) {
             serve.accept(method, (request, call) -> serve(method, request, call));
         }
+    }
+
+    /** Serves {@link KeyspaceCalls#SNAPSHOT}, for {@code RunningMember::serveStream}. */
+    public ServerStreamHandler.Method<StringValue> snapshots() {
+        return (request, _, sender) -> service().sendSnapshot(request, sender);
     }
 
     private void removeUploads() {

@@ -1,7 +1,10 @@
 package dev.plinth.keyspaces.admin;
 
 import com.google.protobuf.StringValue;
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.SnapshotResponse;
 import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.clients.api.SnapshotStream;
 import io.grpc.MethodDescriptor;
 
 /**
@@ -32,6 +35,18 @@ public final class KeyspaceCalls {
     /** Takes a {@link Transfer}, and returns a {@link Transfer.Progress}. */
     public static final MethodDescriptor<StringValue, StringValue> TRANSFER = method("Transfer");
 
+    /**
+     * Takes a {@link Named} keyspace, and streams its snapshot as {@link SnapshotStream#sendOf}
+     * says.
+     */
+    public static final MethodDescriptor<StringValue, SnapshotResponse> SNAPSHOT =
+            MaintenanceGrpc.getSnapshotMethod().toBuilder(
+                            InsightCalls.DU.getRequestMarshaller(),
+                            MaintenanceGrpc.getSnapshotMethod().getResponseMarshaller())
+                    .setFullMethodName(MethodDescriptor.generateFullMethodName(SERVICE, "Snapshot"))
+                    .setSchemaDescriptor(null)
+                    .build();
+
     /** Takes a {@link Forwarded} call, and returns its response. */
     public static final MethodDescriptor<StringValue, StringValue> FORWARD = method("Forward");
 
@@ -42,6 +57,9 @@ public final class KeyspaceCalls {
      * @param request its document
      */
     public record Forwarded(String keyspace, String action, String request) {}
+
+    /** A request that only names a keyspace. */
+    public record Named(String keyspace) {}
 
     private KeyspaceCalls() {}
 

@@ -5,7 +5,9 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.replica.GentleDisk;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.clients.api.SnapshotStream;
 import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.StreamSender;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.error.EtcdError;
@@ -21,6 +23,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
@@ -153,6 +158,40 @@ final class KeyspaceService implements AutoCloseable {
                 () -> replica.services().state().backend().get().snapshot(),
                 () -> replica.equals(parts.local().replica(replica.clusterId())),
                 main.threads().background());
+    }
+
+    /** Uses a thread of the replica, which interrupts it before it closes its database. */
+    void sendSnapshot(StringValue request, StreamSender sender)
+            throws RefusedException, InterruptedException {
+        String name =
+                Objects.requireNonNullElse(
+                        decode(request, KeyspaceCalls.Named.class).keyspace(), "");
+        ServiceContext keyspace = Lookup.replica(parts.local(), name).services();
+        FutureTask<Boolean> sending =
+                new FutureTask<>(() -> {
+                    SnapshotStream.sendOf(keyspace, main, sender);
+                    return true;
+                });
+        try {
+            keyspace.threads().background().execute(sending);
+            var _ = sending.get();
+        } catch (RejectedExecutionException e) {
+            throw whyNotSent(name, e);
+        } catch (ExecutionException e) {
+            throw whyNotSent(name, Objects.requireNonNullElse(e.getCause(), e));
+        } finally {
+            sending.cancel(true);
+        }
+    }
+
+    private static RefusedException whyNotSent(String name, Throwable cause) {
+        boolean hasStopped =
+                cause instanceof InterruptedException
+                        || cause instanceof RejectedExecutionException;
+        return RefusedException.unmapped(
+                "cannot send the snapshot of keyspace %s: %s"
+                        .formatted(
+                                name, hasStopped ? "the replica has stopped" : cause.getMessage()));
     }
 
     private void forward(KeyspaceCalls.Forwarded forwarded, UnaryCall call)

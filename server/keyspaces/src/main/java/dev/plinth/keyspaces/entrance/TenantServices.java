@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.clients.serving.StoreServices;
 import dev.plinth.server.shared.lifecycle.StartException;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +35,7 @@ final class TenantServices {
                                     replica.services(),
                                     replica.watchdog(),
                                     replica.addedCalls(),
+                                    Map.of(),
                                     TenantMethods::guard));
         }
         return services;

@@ -50,7 +50,11 @@ class DoorwayTest {
         StoreServices services =
                 new StoreServices(
                         new StoreServices.Store(
-                                store.context(), () -> null, Map.of(), UnaryOperator.identity()),
+                                store.context(),
+                                () -> null,
+                                Map.of(),
+                                Map.of(),
+                                UnaryOperator.identity()),
                         WholeMember.config(List.of()),
                         _ -> Meter.NONE,
                         List.of());

@@ -83,12 +83,16 @@ final class Members implements AutoCloseable {
             Class<T> type,
             Deadline deadline)
             throws CallFailure {
+        return Questions.askKeyspaces(client(endpoint), method, request, deadline, type);
+    }
+
+    EtcdClient client(String endpoint) throws CallFailure {
         EtcdClient client = clients.get(endpoint);
         if (client == null) {
             client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)));
             clients.put(endpoint, client);
         }
-        return Questions.askKeyspaces(client, method, request, deadline, type);
+        return client;
     }
 
     /** The report of the first endpoint that is a voter with a current catalog, or else of any. */

@@ -6,6 +6,7 @@ import dev.plinth.keyspaces.admin.PieceText;
 import dev.plinth.keyspaces.admin.SnapshotDigest;
 import dev.plinth.keyspaces.admin.Transfer;
 import dev.plinth.keyspaces.admin.Transfer.Action;
+import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.insight.Questions;
 import dev.plinth.tools.text.WorkProgress;
@@ -58,6 +59,25 @@ final class SnapshotTransfer implements AutoCloseable {
 
     /** Returns the size, after it has checked the checksum. */
     long download(OutputStream out) throws CallFailure, IOException {
+        try (StreamedSnapshot snapshot = new StreamedSnapshot(out, run.console())) {
+            // As for "snapshot save", the default timeout is too short for a large database.
+            boolean isLimited = run.flags().isSet("command-timeout");
+            members.client(endpoint).stream(
+                    KeyspaceCalls.SNAPSHOT,
+                    InsightCalls.encode(new KeyspaceCalls.Named(run.name())),
+                    isLimited ? Questions.deadline(run.flags(), 0) : null,
+                    snapshot);
+            return snapshot.checkedBytes();
+        } catch (CallFailure e) {
+            if (e.status().getCode() != Status.Code.UNIMPLEMENTED) {
+                throw explained(e);
+            }
+        }
+        return downloadPieces(out);
+    }
+
+    /** Members of release 0.4.0 have only this slower way. */
+    private long downloadPieces(OutputStream out) throws CallFailure, IOException {
         long bytes = begin(Action.DOWNLOAD, 0).totalBytes();
         SnapshotDigest digest = new SnapshotDigest(bytes);
         try (WorkProgress progress = WorkProgress.ofBytes(run.console(), "snapshot")) {
@@ -105,13 +125,20 @@ final class SnapshotTransfer implements AutoCloseable {
         } catch (CallFailure e) {
             // A member that has refused a step has ended the transfer.
             isLeftOver &= e.status().getCode() != Status.Code.UNKNOWN;
-            if (e.status().getCode() == Status.Code.UNAVAILABLE) {
-                throw CallFailure.local(
-                        "lost %s during the transfer (%s); nothing was changed, so repeat the command"
-                                .formatted(endpoint, e.status().getDescription()));
-            }
-            throw e;
+            throw explained(e);
         }
+    }
+
+    private CallFailure explained(CallFailure failure) {
+        String reason = failure.status().getDescription();
+        if (failure.status().getCode() == Status.Code.UNAVAILABLE) {
+            return CallFailure.local(
+                    "lost %s during the transfer (%s); nothing was changed, so repeat the command"
+                            .formatted(endpoint, reason));
+        }
+        return failure.status().getCode() == Status.Code.UNKNOWN && reason != null
+                ? CallFailure.local(reason)
+                : failure;
     }
 
     @Override

@@ -20,13 +20,16 @@ import dev.plinth.keyspaces.replica.Replicas;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.api.TestStore;
+import dev.plinth.server.clients.call.StreamSender;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.listener.ClientListener;
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.insight.Checkup;
+import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.LinuxDisk;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -120,6 +123,7 @@ final class FakeCluster implements AutoCloseable {
         volatile boolean hasTls = true;
         volatile boolean isLostInChange;
         volatile Runnable beforePiece = () -> {};
+        volatile boolean streamsSnapshots = true;
         final KeyspaceAdmin admin;
         private ClientListener listener;
         private volatile String url;
@@ -175,10 +179,22 @@ final class FakeCluster implements AutoCloseable {
                             new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0),
                             loops,
                             ListenerOptions.DEFAULT,
-                            main.methods(calls),
+                            main.methods(
+                                    calls,
+                                    calls.isEmpty()
+                                            ? Map.of()
+                                            : Map.of(KeyspaceCalls.SNAPSHOT, this::sendSnapshot)),
                             null,
                             null);
             url = "http://127.0.0.1:" + listener.port();
+        }
+
+        private void sendSnapshot(StringValue request, Caller caller, StreamSender sender)
+                throws RefusedException, InterruptedException {
+            if (!streamsSnapshots) {
+                throw Status.UNIMPLEMENTED.asRuntimeException();
+            }
+            admin.snapshots().run(request, caller, sender);
         }
 
         String url() {

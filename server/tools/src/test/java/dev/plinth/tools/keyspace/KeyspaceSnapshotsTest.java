@@ -1,11 +1,19 @@
 package dev.plinth.tools.keyspace;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.SnapshotResponse;
+import dev.plinth.tools.text.Console;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.zip.CRC32C;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -21,7 +29,10 @@ class KeyspaceSnapshotsTest extends OnFakeCluster {
     @AfterEach
     void nothingIsLeftOver() {
         assertThat(folder.resolve("tmp")).isEmptyDirectory();
-        assertThat(first.folder.resolve("keyspaces/.uploads")).isEmptyDirectory();
+        Path uploads = first.folder.resolve("keyspaces/.uploads");
+        if (Files.exists(uploads)) {
+            assertThat(uploads).isEmptyDirectory();
+        }
     }
 
     private long revision(String name) {
@@ -49,6 +60,42 @@ class KeyspaceSnapshotsTest extends OnFakeCluster {
         keyspace("create plain --port 3001 --from shop.db");
         keyspace("create packed --port 3002 --from shop.gz");
         assertThat(revision("plain")).isEqualTo(revision("packed")).isEqualTo(42);
+    }
+
+    @Test
+    void aMemberWithoutTheStreamSendsTheSameFileInPieces() {
+        first.streamsSnapshots = false;
+
+        keyspace("snapshot shop pieces.db");
+
+        assertThat(folder.resolve("pieces.db")).hasSameBinaryContentAs(folder.resolve("shop.db"));
+    }
+
+    @Test
+    void aStreamThatIsDamagedOrCutShortIsRefused() throws IOException {
+        byte[] hash = new byte[32];
+        CRC32C crc = new CRC32C();
+        crc.update(1);
+        crc.update(hash);
+        byte[] checksum = ByteBuffer.allocate(4).putInt((int) crc.getValue()).array();
+
+        assertThat(received(new byte[] {1}, hash, checksum)).isEqualTo(33);
+        assertThatThrownBy(() -> received(new byte[] {2}, hash, checksum))
+                .hasMessageContaining("has arrived damaged");
+        assertThatThrownBy(() -> received(new byte[] {1}, hash))
+                .hasMessageContaining("has arrived damaged");
+    }
+
+    private static long received(byte[]... blobs) throws IOException {
+        OutputStream nowhere = OutputStream.nullOutputStream();
+        Console console = Console.of(InputStream.nullInputStream(), nowhere, nowhere);
+        try (StreamedSnapshot snapshot = new StreamedSnapshot(nowhere, console)) {
+            for (byte[] blob : blobs) {
+                snapshot.read(
+                        SnapshotResponse.newBuilder().setBlob(ByteString.copyFrom(blob)).build());
+            }
+            return snapshot.checkedBytes();
+        }
     }
 
     @Test

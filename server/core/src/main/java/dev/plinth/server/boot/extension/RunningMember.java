@@ -2,6 +2,7 @@ package dev.plinth.server.boot.extension;
 
 import com.google.protobuf.StringValue;
 import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.replication.consensus.PeerTransport;
@@ -42,6 +43,14 @@ public interface RunningMember {
     void serve(
             MethodDescriptor<StringValue, StringValue> method,
             UnaryHandler.Method<StringValue> handler);
+
+    /** The same for a call with many responses. Only the main store has such calls. */
+    default void serveStream(
+            MethodDescriptor<StringValue, ?> method,
+            ServerStreamHandler.Method<StringValue> handler) {
+        throw new UnsupportedOperationException(
+                "a keyspace serves no " + method.getFullMethodName());
+    }
 
     /**
      * Runs an agent until the member stops. If it throws, the process ends, or only the replica if

@@ -122,6 +122,18 @@ public final class Services {
         bindAuth();
     }
 
+    /** Serves an extension's stream to root. Call this before {@link #methods}. */
+    public void addStream(
+            MethodDescriptor<StringValue, ?> method, ServerStreamHandler.Method<StringValue> run) {
+        serverStream(
+                method,
+                /* allowedOnLearner= */ true,
+                (request, caller, sender) -> {
+                    context.state().auth().checkAdmin(caller);
+                    run.run(request, caller, sender);
+                });
+    }
+
     /**
      * Starts the periodic looks at the member, which must run while clients are connected.
      *

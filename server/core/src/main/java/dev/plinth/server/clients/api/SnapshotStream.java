@@ -36,6 +36,8 @@ import java.security.NoSuchAlgorithmException;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.zip.CRC32C;
+import java.util.zip.Checksum;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,7 +50,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Reads a pinned version of the file as fast as the receiver accepts it, a few blobs in each
  * turn among the reads. While clients write, it leaves them processor time, see {@link GivingWay}.
  */
-final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest> {
+public final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest> {
     private static final int BLOB_BYTES = 32 << 10;
 
     /** The 1 MiB into which the file is read, a burst that waits for the receiver, and buffers. */
@@ -66,10 +68,17 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
     private final @Nullable MemoryBudget memory;
 
     SnapshotStream(ServiceContext context) {
+        this(context, context);
+    }
+
+    /**
+     * @param called the store whose client has made the call, and pays for it
+     */
+    private SnapshotStream(ServiceContext context, ServiceContext called) {
         MemberState state = context.state();
         Measurements measurements = context.measurements();
-        this.memory = state.memory().tenant() == null ? null : context.memory();
-        this.gate = context.share();
+        this.memory = called.state().memory().tenant() == null ? null : called.memory();
+        this.gate = called.share();
         this.clock = measurements.clock();
         this.seconds =
                 measurements
@@ -84,29 +93,40 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
         this.backend = state.backend();
     }
 
+    /**
+     * Sends a keyspace's snapshot to a client of the main store. One more blob follows, with the
+     * big-endian CRC-32C of all others, which a short-lived JVM checks much faster than a SHA-256.
+     * The caller must have checked the user.
+     */
+    public static void sendOf(ServiceContext keyspace, ServiceContext main, StreamSender sender)
+            throws RefusedException, InterruptedException {
+        new SnapshotStream(keyspace, main).stream(sender, new CRC32C());
+    }
+
     @Override
     public void run(SnapshotRequest request, Caller caller, StreamSender sender)
             throws RefusedException, InterruptedException {
         auth.checkAdmin(caller);
         if (memory == null) {
-            stream(sender);
+            stream(sender, null);
             return;
         }
         try (StreamMemory held = new StreamMemory(memory, sender)) {
             if (held.hold(STREAM_BYTES)) {
-                stream(sender);
+                stream(sender, null);
             }
         }
     }
 
-    private void stream(StreamSender sender) throws RefusedException, InterruptedException {
+    private void stream(StreamSender sender, @Nullable Checksum crc)
+            throws RefusedException, InterruptedException {
         EarlyCommits.caughtUp(member).join();
         String version = Objects.requireNonNullElse(member.storageVersion(), "");
         long startNanos = clock.monotonicNanos();
         GivingWay pace = new GivingWay(member::appliedIndex, clock, TimeUnit.NANOSECONDS::sleep);
         try (BackendSnapshot snapshot = backend.get().snapshot();
                 BlobChannel channel =
-                        new BlobChannel(snapshot.sizeBytes(), version, sender, gate, pace)) {
+                        new BlobChannel(snapshot.sizeBytes(), version, sender, gate, pace, crc)) {
             long bytes = snapshot.sizeBytes();
             String size = ByteSizes.text(bytes);
             log.info(
@@ -152,6 +172,7 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
         private final Gate gate;
         private final GivingWay pace;
         private final String version;
+        private final @Nullable Checksum crc;
         private final MessageDigest digest = sha256();
         private final byte[] blob = new byte[BLOB_BYTES];
         private int filled;
@@ -163,7 +184,13 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
         private int turnBytes;
 
         BlobChannel(
-                long sizeBytes, String version, StreamSender sender, Gate gate, GivingWay pace) {
+                long sizeBytes,
+                String version,
+                StreamSender sender,
+                Gate gate,
+                GivingWay pace,
+                @Nullable Checksum crc) {
+            this.crc = crc;
             this.gate = gate;
             this.pace = pace;
             this.remaining = sizeBytes;
@@ -187,6 +214,9 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
 
         private void flush() throws IOException {
             digest.update(blob, 0, filled);
+            if (crc != null) {
+                crc.update(blob, 0, filled);
+            }
             remaining -= filled;
             // The array may be used again, because a call has encoded a message when it returns.
             send(UnsafeByteOperations.unsafeWrap(blob, 0, filled), remaining);
@@ -197,7 +227,13 @@ final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest
             if (filled > 0) {
                 flush();
             }
-            send(ByteString.copyFrom(digest.digest()), 0);
+            byte[] hash = digest.digest();
+            send(ByteString.copyFrom(hash), 0);
+            if (crc != null) {
+                crc.update(hash);
+                ByteBuffer value = ByteBuffer.allocate(Integer.BYTES).putInt((int) crc.getValue());
+                send(ByteString.copyFrom(value.flip()), 0);
+            }
             leave();
         }
 

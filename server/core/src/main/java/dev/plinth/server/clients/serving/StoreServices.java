@@ -4,6 +4,7 @@ import com.google.protobuf.StringValue;
 import dev.plinth.server.clients.api.CallMetrics;
 import dev.plinth.server.clients.api.Services;
 import dev.plinth.server.clients.call.Measurements;
+import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.gateway.HttpGateway;
@@ -32,6 +33,7 @@ public final class StoreServices {
      * A store to serve.
      *
      * @param addedCalls those of its extensions
+     * @param addedStreams the same for calls with many responses
      * @param guard may replace the handler of each method, for gRPC and the gateway alike
      */
     public record Store(
@@ -39,6 +41,8 @@ public final class StoreServices {
             DiskWatchdog watchdog,
             Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
                     addedCalls,
+            Map<MethodDescriptor<StringValue, ?>, ServerStreamHandler.Method<StringValue>>
+                    addedStreams,
             UnaryOperator<ServedMethod> guard) {}
 
     private final LocalMember member;
@@ -68,6 +72,7 @@ public final class StoreServices {
                         context,
                         config.gates().isOn(Gate.STOP_GRPC_SERVICE_ON_DEFRAG),
                         store.addedCalls());
+        store.addedStreams().forEach(services::addStream);
         methods = services.methods(spans).stream().map(store.guard()).toList();
         member = context.state().member();
         calls =

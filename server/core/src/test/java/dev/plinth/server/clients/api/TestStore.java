@@ -2,6 +2,7 @@ package dev.plinth.server.clients.api;
 
 import com.google.protobuf.StringValue;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.rpc.Meter;
@@ -47,8 +48,17 @@ public final class TestStore implements AutoCloseable {
     public MethodTable methods(
             Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
                     added) {
+        return methods(added, Map.of());
+    }
+
+    public MethodTable methods(
+            Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>> added,
+            Map<MethodDescriptor<StringValue, ?>, ServerStreamHandler.Method<StringValue>>
+                    streams) {
+        Services services = new Services(around.context, false, added);
+        streams.forEach(services::addStream);
         return new MethodTable(
-                new Services(around.context, false, added).methods(_ -> Meter.NONE),
+                services.methods(_ -> Meter.NONE),
                 _ -> Meter.NONE,
                 around.context.limits().messageBytesMax());
     }

@@ -1,0 +1,66 @@
+package dev.plinth.tools.keyspace;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.SnapshotResponse;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.SnapshotDigest;
+import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.text.Console;
+import dev.plinth.tools.text.WorkProgress;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.util.zip.CRC32C;
+
+/** Writes the responses of {@link KeyspaceCalls#SNAPSHOT} to a file, and checks the last one. */
+final class StreamedSnapshot
+        implements EtcdClient.Reader<SnapshotResponse, IOException>, AutoCloseable {
+    private final OutputStream out;
+    private final WorkProgress progress;
+    private final CRC32C crc = new CRC32C();
+    private byte[] buffer = {};
+    private long totalBytes = -1;
+    private long writtenBytes;
+    private boolean isChecked;
+
+    StreamedSnapshot(OutputStream out, Console console) {
+        this.out = out;
+        this.progress = WorkProgress.ofBytes(console, "snapshot");
+    }
+
+    @Override
+    public void read(SnapshotResponse response) throws IOException {
+        ByteString blob = response.getBlob();
+        if (totalBytes < 0) {
+            totalBytes = blob.size() + response.getRemainingBytes() + SnapshotDigest.CHECKSUM_BYTES;
+        }
+        if (writtenBytes >= totalBytes) {
+            isChecked =
+                    blob.size() == Integer.BYTES
+                            && blob.asReadOnlyByteBuffer().getInt() == (int) crc.getValue();
+            return;
+        }
+        if (buffer.length < blob.size()) {
+            buffer = new byte[blob.size()];
+        }
+        blob.copyTo(ByteBuffer.wrap(buffer));
+        crc.update(buffer, 0, blob.size());
+        out.write(buffer, 0, blob.size());
+        writtenBytes += blob.size();
+        progress.update(writtenBytes, totalBytes);
+    }
+
+    /** The size of the file. Call this after the stream has ended. */
+    long checkedBytes() throws IOException {
+        if (!isChecked) {
+            throw new IOException(
+                    "the snapshot has arrived damaged: its CRC-32C is missing or differs");
+        }
+        return writtenBytes;
+    }
+
+    @Override
+    public void close() {
+        progress.close();
+    }
+}
