@@ -31,6 +31,7 @@ public record MemoryPlan(long heapBytes) {
     private static final long SPARED_BYTES_MIN = 32L << 20;
     private static final long SHARED_BYTES_MIN = 16L << 20;
     private static final long CONNECTION_BYTES_MIN = 16L << 20;
+    private static final int CONNECTIONS_MIN = 1024;
     private static final int CONNECTION_HEAP_PARTS = 16;
     private static final long RESTORE_BYTES_MAX = 128L << 20;
 
@@ -44,10 +45,11 @@ public record MemoryPlan(long heapBytes) {
     private static final long HEAP_BYTES_PER_STREAM = 32 << 10;
 
     /**
-     * The price of a connection: about 12 KiB for TLS, of which two thirds are native memory, the
-     * state of HTTP/2, and up to 8 KiB of data that nothing else counts.
+     * The heap for a connection. One with TLS and an open watch takes 9 KiB. TLS needs 7 KiB more
+     * in native memory, and up to 8 KiB of unread data that nothing counts wait in the network's
+     * buffers.
      */
-    static final long BYTES_PER_CONNECTION = 32 << 10;
+    static final long BYTES_PER_CONNECTION = 10 << 10;
 
     public static MemoryPlan ofProcess() {
         return new MemoryPlan(Runtime.getRuntime().maxMemory());
@@ -116,11 +118,12 @@ public record MemoryPlan(long heapBytes) {
     }
 
     /**
-     * How many connections there may be besides the main store's. Their price comes from the same
-     * two places as {@link #tenantConnectionBytes}.
+     * How many connections there may be besides the main store's. They may take an eighth of the
+     * heap, out of its spared part. Their native memory comes out of the page cache.
      */
     public int tenantConnectionsMax() {
-        return (int) Math.min(sparedBytes() / BYTES_PER_CONNECTION, Integer.MAX_VALUE);
+        return Math.clamp(
+                heapBytes / HEAP_PARTS / BYTES_PER_CONNECTION, CONNECTIONS_MIN, Integer.MAX_VALUE);
     }
 
     /** For the open calls of all keyspaces. */

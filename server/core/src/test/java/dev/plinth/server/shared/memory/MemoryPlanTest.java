@@ -33,7 +33,7 @@ final class MemoryPlanTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"88, 1024", "244, 1024", "1012, 4048"})
+    @CsvSource({"24, 1024", "88, 1126", "244, 3123", "1012, 12953"})
     void connectionsOfKeyspacesCostNoMoreThanTheSparedPart(long heapMiB, int connections) {
         MemoryPlan plan = new MemoryPlan(heapMiB << 20);
         assertThat(plan.tenantConnectionsMax() * MemoryPlan.BYTES_PER_CONNECTION)
