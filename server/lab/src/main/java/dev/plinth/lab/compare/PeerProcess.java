@@ -108,7 +108,8 @@ public final class PeerProcess extends MemberProcess {
      *
      * @throws IOException with the end of the log if one does not start
      */
-    static void awaitReady(List<PeerProcess> members) throws IOException, InterruptedException {
+    public static void awaitReady(List<PeerProcess> members)
+            throws IOException, InterruptedException {
         try {
             awaitAll(members, member -> member.hasLogged(READY), START_LIMIT, LOG_LINES);
         } catch (IOException e) {

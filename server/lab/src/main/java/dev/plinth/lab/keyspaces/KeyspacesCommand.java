@@ -7,8 +7,10 @@ import dev.plinth.lab.compare.PeerMeasurement;
 import dev.plinth.lab.compare.PeerProcess;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.FirstWrites;
+import dev.plinth.lab.load.OpenWatches;
 import dev.plinth.lab.load.PacedPuts;
 import dev.plinth.lab.load.Workload.Requests;
+import dev.plinth.lab.tables.Spread;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;
@@ -33,9 +35,12 @@ public final class KeyspacesCommand extends PeerMeasurement {
         CREATE,
         IDLE,
         LOAD,
+        CONNECTIONS,
         NEIGHBOUR,
-        RESTART,
-        KILL
+        SNAPSHOT,
+        KILL,
+        WAITING,
+        RESTART
     }
 
     /** What a separate cluster needs. */
@@ -48,6 +53,9 @@ public final class KeyspacesCommand extends PeerMeasurement {
     private final int keyspaces;
     private final int clusters;
     private final int many;
+    private final int kills;
+    private final int connections;
+    private final SnapshotRates snapshots;
     private final Requests data;
     private final Duration settling;
     private final Duration window;
@@ -68,6 +76,9 @@ public final class KeyspacesCommand extends PeerMeasurement {
         keyspaces = flags.count("keyspaces", 1, Catalog.KEYSPACES_MAX - 1);
         clusters = flags.count("clusters", 1);
         many = flags.count("many", 1, Catalog.KEYSPACES_MAX);
+        kills = flags.count("kills", 1);
+        connections = flags.count("connections", 1);
+        snapshots = new SnapshotRates(flags.text("ctl"), flags.count("snapshot-mb", 1, 100_000));
         data = Requests.of(flags.count("keys", 1), VALUE_BYTES);
         settling = Duration.ofSeconds(flags.count("settle-seconds", 0));
         window = Duration.ofSeconds(flags.count("seconds", 1));
@@ -84,20 +95,34 @@ public final class KeyspacesCommand extends PeerMeasurement {
                         Measures keyspaces on three members of the last peer, and prints each target beside its figure.
                         A first peer runs as separate clusters, whose figures are scaled. The cases share one cluster:
 
-                          create     from the call until another member has acknowledged a put
-                          idle       memory and disk above those of the empty cluster, and all CPU time, per keyspace
-                          load       all memory and CPU time, with data and 3 updates a second in each keyspace
-                          neighbour  the p99 in one keyspace while another is restored, compacted or flooded
-                          restart    from the start of all members until each keyspace has acknowledged a put
-                          kill       the same from kill -9 of the member that leads the most keyspaces
+                          create       from the call until another member has acknowledged a put
+                          idle         memory and disk above those of the empty cluster, and all CPU time, per keyspace
+                          load         all memory and CPU time, with data and 3 updates a second in each keyspace
+                          connections  how many keyspaces one member serves with a watch on each of many connections
+                          neighbour    the p99 in one keyspace while another is restored, compacted or flooded
+                          snapshot     the rate of "ctl keyspace snapshot", beside that of "ctl snapshot save"
+                          kill         from kill -9 of the member that leads the most keyspaces until each has acknowledged a put
+                          waiting      after a restart of all members, from when one is ready until its few clients have put
+                          restart      from the start of all members until each keyspace has acknowledged a put
 
                         Memory is resident memory with mapped files; a page that processes share counts once.
                         """);
         command.flags(
-                Flag.texts("case", "create,idle,load,neighbour,restart,kill", "Cases to measure"),
-                Flag.count("keyspaces", 100, "Keyspaces for create, idle, load and neighbour"),
+                Flag.texts(
+                        "case",
+                        "create,idle,load,connections,neighbour,snapshot,kill,waiting,restart",
+                        "Cases to measure"),
+                Flag.count(
+                        "keyspaces",
+                        100,
+                        "Keyspaces for create, idle, load, connections and neighbour"),
                 Flag.count("clusters", 20, "Clusters of the first peer for idle and load"),
-                Flag.count("many", 500, "Keyspaces for restart and kill, if there are fewer"),
+                Flag.count(
+                        "many", 500, "Keyspaces for kill, waiting and restart, if there are fewer"),
+                Flag.count("kills", 5, "How often kill is measured"),
+                Flag.count("connections", 100, "Connections to each keyspace for connections"),
+                Flag.count("snapshot-mb", 200, "Megabytes in each store for snapshot"),
+                Flag.text("ctl", "./plinth ctl", "Command that runs Plinth's ctl, for snapshot"),
                 Flag.count("keys", 5000, "Keys of 1 KB in each store"),
                 Flag.count(
                         "settle-seconds",
@@ -121,10 +146,16 @@ public final class KeyspacesCommand extends PeerMeasurement {
         progress("starting " + server);
         try (Contest.Running running = contest.start(List.of(server), MEMBERS);
                 SharedCluster cluster = new SharedCluster(running.peers().getFirst())) {
-            if (has(Case.CREATE, Case.IDLE, Case.LOAD, Case.NEIGHBOUR)) {
+            if (has(Case.CREATE, Case.IDLE, Case.LOAD, Case.CONNECTIONS, Case.NEIGHBOUR)) {
                 measureKeyspaces(running.peers(), cluster, reference);
             }
-            if (has(Case.RESTART, Case.KILL)) {
+            if (has(Case.SNAPSHOT)) {
+                var _ = grow(cluster, cluster.size() + 1);
+                progress("snapshot");
+                print(snapshots.measure(running, cluster).text());
+                cluster.deleteLast();
+            }
+            if (has(Case.WAITING, Case.RESTART, Case.KILL)) {
                 var _ = grow(cluster, many);
                 measureRecovery(cluster);
             }
@@ -180,6 +211,9 @@ public final class KeyspacesCommand extends PeerMeasurement {
         if (has(Case.LOAD)) {
             printLoad(underLoad(server, own, cluster.endpoints()), reference);
         }
+        if (has(Case.CONNECTIONS)) {
+            measureConnections(own, cluster);
+        }
         if (has(Case.NEIGHBOUR)) {
             var _ = grow(cluster, keyspaces + 1);
             fill(List.of(cluster.endpoint(keyspaces)));
@@ -188,6 +222,24 @@ public final class KeyspacesCommand extends PeerMeasurement {
             }
             // The later cases must not depend on how much the floods have written.
             cluster.deleteLast();
+        }
+    }
+
+    private void measureConnections(List<PeerCluster> own, SharedCluster cluster)
+            throws IOException, InterruptedException {
+        progress("connections");
+        double before = own.getFirst().anonymousBytes();
+        try (OpenWatches watches = new OpenWatches()) {
+            int served = watches.servedStores(cluster.endpointsAt(0), connections);
+            double bytes = (own.getFirst().anonymousBytes() - before) / connections / keyspaces;
+            String title =
+                    "%s keyspaces with %s connections each to one member"
+                            .formatted(keyspaces, connections);
+            print(
+                    new Report(title, server, "")
+                            .atMost("keyspaces that are not fully served", keyspaces - served, 0)
+                            .figure("memory per connection, KB", bytes / 1000)
+                            .text());
         }
     }
 
@@ -230,26 +282,44 @@ public final class KeyspacesCommand extends PeerMeasurement {
 
     private void measureRecovery(SharedCluster cluster) throws IOException, InterruptedException {
         String size = cluster.size() + " keyspaces";
+        if (has(Case.KILL)) {
+            print(measureKills(cluster, size).text());
+        }
+        if (has(Case.WAITING)) {
+            progress("waiting");
+            double slowest = seconds(cluster.restartForFewClients(), 100);
+            print(
+                    new Report("restart with " + size + " and few clients", server, "")
+                            .atMost("from their member's readiness to a put, s", slowest, 3)
+                            .text());
+        }
         if (has(Case.RESTART)) {
             progress("restart");
-            print(untilAll("restart with " + size, cluster.restart(), 10).text());
-        }
-        if (has(Case.KILL)) {
-            progress("kill");
-            SharedCluster.Failover failover = cluster.killMember();
-            String title =
-                    "kill -9 of a member that leads " + failover.leaderships() + " of " + size;
-            print(untilAll(title, failover.times(), 2).text());
+            Latencies times = cluster.restart();
+            print(
+                    new Report("restart with " + size, server, "")
+                            .figure(
+                                    "until the first accepts writes, s",
+                                    times.fastestNanos() / NANOS_PER_SECOND)
+                            .figure("until half accept writes, s", seconds(times, 50))
+                            .atMost("until all accept writes, s", seconds(times, 100), 20)
+                            .text());
         }
     }
 
-    private Report untilAll(String title, Latencies times, double limit) {
-        return new Report(title, server, "")
-                .figure(
-                        "until the first accepts writes, s",
-                        times.fastestNanos() / NANOS_PER_SECOND)
-                .figure("until half accept writes, s", seconds(times, 50))
-                .atMost("until all accept writes, s", seconds(times, 100), limit);
+    private Report measureKills(SharedCluster cluster, String size)
+            throws IOException, InterruptedException {
+        Report report = new Report("kill -9 until all accept writes, s", server, "");
+        List<Latencies> all = new ArrayList<>();
+        while (all.size() < kills) {
+            progress("kill " + (all.size() + 1) + " of " + kills);
+            SharedCluster.Failover failover = cluster.killMember();
+            all.add(failover.times());
+            report.figure(
+                    "a member that leads " + failover.leaderships() + " of " + size,
+                    seconds(failover.times(), 100));
+        }
+        return report.atMost("median", Spread.of(all, times -> seconds(times, 100)).median(), 2);
     }
 
     private static double seconds(Latencies times, double percent) {

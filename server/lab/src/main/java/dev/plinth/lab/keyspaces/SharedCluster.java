@@ -17,8 +17,10 @@ import java.util.stream.IntStream;
 final class SharedCluster implements AutoCloseable {
     private static final Duration LIMIT = Duration.ofMinutes(3);
 
-    /** Longer than a keyspace needs to come to rest, and than an election timeout. */
-    private static final Duration REST = Duration.ofSeconds(2);
+    /** Longer than a keyspace needs to store its last put and to come to rest. */
+    private static final Duration REST = Duration.ofSeconds(6);
+
+    private static final int WAITING_CLIENTS = 4;
 
     private final PeerCluster cluster;
     private final List<PeerProcess> members;
@@ -76,6 +78,11 @@ final class SharedCluster implements AutoCloseable {
         return IntStream.range(0, size()).mapToObj(this::endpoint).toList();
     }
 
+    /** The ports of all keyspaces on one member. */
+    List<String> endpointsAt(int member) {
+        return IntStream.range(0, size()).mapToObj(each -> endpoint(each, member)).toList();
+    }
+
     /** Creates a keyspace. Returns the time until another member has acknowledged a put in it. */
     Latencies create(FirstWrites writes) throws IOException, InterruptedException {
         int keyspace = size();
@@ -106,18 +113,47 @@ final class SharedCluster implements AutoCloseable {
         }
     }
 
-    /** Kills the member that leads the most keyspaces. The clients are at the other members. */
+    /**
+     * The same with clients for only a few keyspaces, all at one member. Their times count from
+     * when that member is ready.
+     */
+    Latencies restartForFewClients() throws IOException, InterruptedException {
+        // They are far apart, so some are late in any order in which the members may start them.
+        List<String> few =
+                IntStream.rangeClosed(1, WAITING_CLIENTS)
+                        .mapToObj(client -> endpoint(client * (size() - 1) / WAITING_CLIENTS, 0))
+                        .distinct()
+                        .toList();
+        cluster.stop();
+        try (FirstWrites writes = new FirstWrites()) {
+            for (PeerProcess member : members) {
+                member.startAgain();
+            }
+            PeerProcess.awaitReady(members.subList(0, 1));
+            return writes.await(few, System.nanoTime(), LIMIT);
+        }
+    }
+
+    /** After a restart, a member may still be opening keyspaces that serve without it. */
+    private void awaitAllReplicas(FirstWrites writes) throws IOException, InterruptedException {
+        for (PeerProcess member : members) {
+            if (!member.runs()) {
+                member.startAgain();
+            }
+        }
+        PeerProcess.awaitReady(members);
+        for (int member = 0; member < members.size(); member++) {
+            var _ = writes.await(endpointsAt(member), System.nanoTime(), LIMIT);
+        }
+    }
+
+    /**
+     * Kills the member that leads the most keyspaces, and leaves it down until the next
+     * measurement. The clients are at the other members.
+     */
     Failover killMember() throws IOException, InterruptedException {
         try (FirstWrites writes = new FirstWrites()) {
-            // After a restart, a member may still be opening keyspaces that serve without it.
-            for (int i = 0; i < members.size(); i++) {
-                int member = i;
-                List<String> all =
-                        IntStream.range(0, size())
-                                .mapToObj(each -> endpoint(each, member))
-                                .toList();
-                var _ = writes.await(all, System.nanoTime(), LIMIT);
-            }
+            awaitAllReplicas(writes);
             PeerMeasurement.runFor(REST);
             List<Long> leaderships = new ArrayList<>();
             for (Operator operator : operators) {
@@ -140,6 +176,8 @@ final class SharedCluster implements AutoCloseable {
     @Override
     public void close() {
         operators.forEach(Operator::close);
+        // An orderly stop of hundreds of keyspaces takes long, and nobody needs their data.
+        members.forEach(PeerProcess::kill);
         ports.forEach(FreePorts::close);
     }
 }

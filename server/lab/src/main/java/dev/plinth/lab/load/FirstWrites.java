@@ -25,14 +25,17 @@ import java.util.concurrent.TimeoutException;
  * what it waits for. Connections stay open from one measurement to the next.
  */
 public final class FirstWrites implements AutoCloseable {
-    private static final PutRequest PUT =
+    static final PutRequest PUT =
             PutRequest.newBuilder().setKey(ByteString.copyFromUtf8("first-write")).build();
 
     private static final long TICK_MILLIS = 10;
     private static final int REPEATS_PER_TICK = 10;
     private static final long AFTER_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    /** A put that a member has passed to a dead leader may get no response for many seconds. */
+    /**
+     * A put that a member has passed to a dead leader may get no response for many seconds. This
+     * time doubles with each repetition, or members that are only busy would never catch up.
+     */
     private static final long AFTER_SILENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private final LoopThread loop = new LoopThread();
@@ -107,6 +110,7 @@ public final class FirstWrites implements AutoCloseable {
         final Round round;
         final String endpoint;
         long dueNanos;
+        long patienceNanos = AFTER_SILENCE_NANOS;
         boolean isDone;
         String lastError = "no response";
 
@@ -116,7 +120,7 @@ public final class FirstWrites implements AutoCloseable {
         }
 
         void send() {
-            dueNanos = System.nanoTime() + AFTER_SILENCE_NANOS;
+            dueNanos = System.nanoTime() + patienceNanos;
             LoadConnection connection = connections.get(endpoint);
             if (connection == null || connection.isLost()) {
                 connection = loop.open(endpoint);
@@ -125,6 +129,7 @@ public final class FirstWrites implements AutoCloseable {
                 // The last put has not left yet. A pile of them would all run in the end.
                 return;
             }
+            patienceNanos *= 2;
             connection.call(KVGrpc.getPutMethod(), PUT, this);
         }
 
@@ -137,6 +142,7 @@ public final class FirstWrites implements AutoCloseable {
         public void ended(Status status) {
             if (!status.isOk()) {
                 lastError = LoadHeaderCodec.text(status);
+                patienceNanos = AFTER_SILENCE_NANOS;
                 dueNanos = System.nanoTime() + AFTER_FAILURE_NANOS;
             } else if (!isDone) {
                 isDone = true;

@@ -31,6 +31,7 @@ class KeyspacesCommandIT {
                 new Command("bench", "Measures servers").add(KeyspacesCommand.command(console));
         List<String> words = new ArrayList<>(List.of("keyspaces", "--dir=" + dir));
         words.addAll(List.of(flags.split(" ")));
+        words.add("--ctl=" + Launcher.program() + " ctl");
         List.of(peers).forEach(peer -> words.add("--peer=" + peer));
         return new CommandLine(root, console, false).execute(words);
     }
@@ -40,15 +41,16 @@ class KeyspacesCommandIT {
     void measuresEveryTarget() {
         int exitCode =
                 run(
-                        "--keyspaces=3 --clusters=2 --many=6 --keys=200 --settle-seconds=0 --seconds=2 --neighbour-seconds=1",
+                        "--keyspaces=3 --clusters=2 --many=6 --kills=2 --connections=5 --snapshot-mb=2 --keys=200 --settle-seconds=0 --seconds=2 --neighbour-seconds=1",
                         "etcd=" + Peers.etcd(),
                         "plinth=" + Launcher.program() + " server");
         String tables = out.toString(StandardCharsets.UTF_8);
         System.out.println(tables);
         assertThat(exitCode).as(err.toString(StandardCharsets.UTF_8)).isZero();
-        assertThat(tables.lines().filter(line -> line.matches(".*: (met|MISSED)"))).hasSize(28);
+        assertThat(tables.lines().filter(line -> line.matches(".*: (met|MISSED)"))).hasSize(31);
         assertThat(tables)
                 .containsPattern("disk, MB +[0-7]\\.\\d+ .* at most 8: met")
+                .containsPattern("not fully served +0 .*: met")
                 .containsPattern("leads [2-6] of 6 keyspaces")
                 .doesNotContainPattern("failed .*MISSED");
         assertThat(dir).isEmptyDirectory();

@@ -1,0 +1,70 @@
+package dev.plinth.lab.keyspaces;
+
+import dev.plinth.lab.compare.Contest;
+import dev.plinth.lab.load.ClosedLoop;
+import dev.plinth.lab.load.Workload.Requests;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Saves the main store and a keyspace with the same content, by the commands that operators use.
+ *
+ * @param ctl a command whose words are separated by spaces
+ */
+record SnapshotRates(String ctl, int megabytes) {
+    private static final int VALUES_PER_MEGABYTE = 10;
+
+    /** The best one counts, because the first also compiles the member's code. */
+    private static final int ROUNDS = 2;
+
+    /** Fills the main store and the newest keyspace. */
+    Report measure(Contest.Running running, SharedCluster cluster)
+            throws IOException, InterruptedException {
+        Requests data =
+                Requests.of(megabytes * VALUES_PER_MEGABYTE, 1_000_000 / VALUES_PER_MEGABYTE);
+        int keyspace = cluster.size() - 1;
+        String main = running.peers().getFirst().members().getFirst().endpoint();
+        for (String endpoint : List.of(main, cluster.endpoint(keyspace))) {
+            try (ClosedLoop load = new ClosedLoop(endpoint, 1)) {
+                load.load(data, data.keySpace());
+            }
+        }
+        Path file = running.data().resolve("snapshot.db");
+        String name = SharedCluster.name(keyspace);
+        double ofMain = 0;
+        double ofKeyspace = 0;
+        for (int round = 0; round < ROUNDS; round++) {
+            ofMain = Math.max(ofMain, rate(main, file, "snapshot", "save"));
+            ofKeyspace = Math.max(ofKeyspace, rate(main, file, "keyspace", "snapshot", name));
+        }
+        String title = "a snapshot of " + megabytes + " MB, with the start of ctl";
+        return new Report(title, "main store", "keyspace")
+                .ratioAtMost("MB/s", ofMain, ofKeyspace, 2);
+    }
+
+    /** In MB/s. */
+    private double rate(String endpoint, Path file, String... command)
+            throws IOException, InterruptedException {
+        List<String> words = new ArrayList<>(List.of(ctl.strip().split("\\s+")));
+        words.add("--endpoints=" + endpoint);
+        words.addAll(List.of(command));
+        words.add(file.toString());
+        long begin = System.nanoTime();
+        Process process = new ProcessBuilder(words).redirectErrorStream(true).start();
+        try {
+            String output =
+                    new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            if (process.waitFor() != 0) {
+                throw new IOException(String.join(" ", words) + " has failed: " + output.strip());
+            }
+            return Files.size(file) * 1e3 / (System.nanoTime() - begin);
+        } finally {
+            process.destroyForcibly();
+            Files.deleteIfExists(file);
+        }
+    }
+}

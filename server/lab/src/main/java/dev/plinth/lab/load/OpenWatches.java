@@ -1,0 +1,94 @@
+package dev.plinth.lab.load;
+
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.api.etcdserverpb.WatchRequest;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/** Keeps many connections open with one watch on each, as an API server does. */
+public final class OpenWatches implements AutoCloseable {
+    private static final WatchRequest WATCH =
+            WatchRequest.newBuilder()
+                    .setCreateRequest(
+                            WatchCreateRequest.newBuilder().setKey(FirstWrites.PUT.getKey()))
+                    .build();
+    private static final Duration LIMIT = Duration.ofMinutes(1);
+
+    private final LoopThread loop = new LoopThread();
+
+    /**
+     * Connects to one store after the other, and then puts a key into each. Returns the number of
+     * stores in which every watch has got that event. The connections stay open.
+     */
+    public int servedStores(List<String> endpoints, int connections)
+            throws IOException, InterruptedException {
+        List<List<Watch>> stores = new ArrayList<>();
+        // These connections come first, because the watches may leave no room for them.
+        try (FirstWrites writes = new FirstWrites()) {
+            var _ = writes.await(endpoints, System.nanoTime(), LIMIT);
+            for (String endpoint : endpoints) {
+                List<Watch> watches = new ArrayList<>();
+                while (watches.size() < connections) {
+                    watches.add(open(endpoint));
+                }
+                var _ = all(watches.stream().map(watch -> watch.created).toList());
+                stores.add(watches);
+            }
+            var _ = writes.await(endpoints, System.nanoTime(), LIMIT);
+        }
+        int served = 0;
+        for (List<Watch> watches : stores) {
+            served += all(watches.stream().map(watch -> watch.event).toList()) ? 1 : 0;
+        }
+        return served;
+    }
+
+    private Watch open(String endpoint) {
+        Watch watch = new Watch();
+        LoadConnection connection = loop.open(endpoint);
+        connection
+                .thread()
+                .execute(() ->
+                        new LoadStream(connection, WatchGrpc.getWatchMethod(), watch).send(WATCH));
+        return watch;
+    }
+
+    /** Waits for all results. One that does not come in time is false. */
+    private static boolean all(List<CompletableFuture<Boolean>> results) {
+        for (CompletableFuture<Boolean> result : results) {
+            var _ = result.completeOnTimeout(false, LIMIT.toSeconds(), TimeUnit.SECONDS);
+        }
+        return results.stream().filter(CompletableFuture::join).count() == results.size();
+    }
+
+    private static final class Watch implements LoadStream.Listener {
+        final CompletableFuture<Boolean> created = new CompletableFuture<>();
+        final CompletableFuture<Boolean> event = new CompletableFuture<>();
+
+        @Override
+        public void data(ByteBuf bytes) {
+            // Each response is small enough for one frame.
+            if (!created.complete(true)) {
+                event.complete(true);
+            }
+        }
+
+        @Override
+        public void ended(Status status) {
+            created.complete(false);
+            event.complete(false);
+        }
+    }
+
+    @Override
+    public void close() {
+        loop.close();
+    }
+}
