@@ -49,8 +49,9 @@ public final class CallMetrics {
     private static final Set<String> OPEN_ENDED =
             Set.of("Watch", "LeaseKeepAlive", "Lock", "Campaign", "Observe");
 
+    private final Metrics metrics;
     private final Clock clock;
-    private final List<Method> finite = new ArrayList<>();
+    private final List<LazyMethod> finite = new ArrayList<>();
 
     private final Map<String, Counter> unaryClients = new ConcurrentHashMap<>();
     private final Map<String, Counter> streamClients = new ConcurrentHashMap<>();
@@ -71,6 +72,7 @@ public final class CallMetrics {
      * @param isExtensive whether to measure the duration of every call, {@code --metrics=extensive}
      */
     public CallMetrics(Metrics metrics, boolean isExtensive, Clock clock) {
+        this.metrics = metrics;
         this.clock = clock;
         String[] labels = {"grpc_type", "grpc_service", "grpc_method"};
         String[] withCode = {"grpc_type", "grpc_service", "grpc_method", "grpc_code"};
@@ -126,29 +128,30 @@ public final class CallMetrics {
                         "The total number of bytes sent to grpc clients.");
     }
 
-    /** The meter of a method. Its metrics exist from now on, unless most clusters never call it. */
+    /**
+     * The meter of a method. Readers see its metrics from now on, unless most clusters never call
+     * it. They are made only for the first call or reader, because all methods have a thousand.
+     */
     public Meter of(MethodDescriptor<?, ?> method) {
         String service = String.valueOf(method.getServiceName());
         boolean isRare = service.startsWith("plinth.") && !service.equals(InsightCalls.SERVICE);
+        LazyMethod lazy = new LazyMethod(method);
         if (isRare) {
-            return new RareMethod(method);
+            return lazy;
         }
-        Method counted = new Method(method);
+        metrics.beforeReading(lazy::make);
         if (!OPEN_ENDED.contains(String.valueOf(method.getBareMethodName()))) {
             synchronized (finite) {
-                finite.add(counted);
+                finite.add(lazy);
             }
         }
-        return counted;
+        return lazy;
     }
 
     /** Whether a call is running that will end by itself, unlike a watch or the wait for a lock. */
     public boolean hasFiniteCalls() {
         synchronized (finite) {
-            return finite.stream()
-                    .anyMatch(method ->
-                            Stream.of(method.outcomes).mapToLong(Counter::value).sum()
-                                    < method.startedCalls.value());
+            return finite.stream().anyMatch(LazyMethod::hasRunningCalls);
         }
     }
 
@@ -169,20 +172,34 @@ public final class CallMetrics {
                 : clientRequests.with(kind, UNKNOWN);
     }
 
-    private final class RareMethod implements Meter {
+    private final class LazyMethod implements Meter {
         private final MethodDescriptor<?, ?> descriptor;
-        private @Nullable Method counted;
+        private volatile @Nullable Method counted;
 
-        RareMethod(MethodDescriptor<?, ?> descriptor) {
+        LazyMethod(MethodDescriptor<?, ?> descriptor) {
             this.descriptor = descriptor;
         }
 
-        @Override
-        public synchronized Meter started(Headers headers) {
-            if (counted == null) {
-                counted = new Method(descriptor);
+        boolean hasRunningCalls() {
+            Method method = counted;
+            return method != null
+                    && Stream.of(method.outcomes).mapToLong(Counter::value).sum()
+                            < method.startedCalls.value();
+        }
+
+        /** Threads that race make equal ones, because the counters belong to the metrics. */
+        Method make() {
+            Method method = counted;
+            if (method == null) {
+                method = new Method(descriptor);
+                counted = method;
             }
-            return counted.started(headers);
+            return method;
+        }
+
+        @Override
+        public Meter started(Headers headers) {
+            return make().started(headers);
         }
     }
 

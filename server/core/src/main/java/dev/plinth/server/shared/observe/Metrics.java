@@ -1,5 +1,6 @@
 package dev.plinth.server.shared.observe;
 
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,6 +23,19 @@ import java.util.function.Supplier;
  */
 public final class Metrics {
     private final Map<String, Family> families = new ConcurrentSkipListMap<>();
+
+    /** Guarded by itself. */
+    private final List<Runnable> deferred = new ArrayList<>(0);
+
+    /**
+     * Runs a registration just before the metrics are next read. Nobody ever reads those of most
+     * keyspaces.
+     */
+    public void beforeReading(Runnable registration) {
+        synchronized (deferred) {
+            deferred.add(registration);
+        }
+    }
 
     /** A number that only increases. */
     public Counter counter(String name, String help) {
@@ -134,6 +148,10 @@ public final class Metrics {
 
     /** All metrics, sorted by name. */
     Collection<Family> families() {
+        synchronized (deferred) {
+            deferred.forEach(Runnable::run);
+            deferred.clear();
+        }
         return families.values();
     }
 }

@@ -38,6 +38,15 @@ class CallMetricsTest {
     }
 
     @Test
+    void readersSeeTheZerosOfAMethodThatWasNeverCalled() {
+        var _ = calls.of(WatchGrpc.getWatchMethod());
+
+        assertThat(TextForm.PROMETHEUS.write(metrics))
+                .containsPattern("grpc_server_started_total.*Watch.* 0\n")
+                .containsPattern("grpc_server_handled_total.*\"DataLoss\".*Watch.* 0\n");
+    }
+
+    @Test
     void methodsOfKeyspacesHaveNoSeriesBeforeTheirFirstCall() {
         Meter meter =
                 calls.of(
