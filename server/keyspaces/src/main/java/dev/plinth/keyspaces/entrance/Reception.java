@@ -230,6 +230,7 @@ public final class Reception {
         if (keyspace.isOrphan()) {
             return new Refused(Refusal.NOT_RUNNING);
         }
+        keyspaces.clientWaits(clusterId);
         // A refused client would try again only after a second or more.
         if (mayWait && !hasEnded && keyspaces.trouble(clusterId) == null) {
             return new Waiting(clusterId);

@@ -24,14 +24,11 @@ import java.util.random.RandomGenerator;
 public final class Keeper implements Agent {
     private static final int SURVEYS_MAX = 32;
 
-    /** A replica waits longer for its election than for its files. */
-    private static final int STARTS_PER_FILE_TASK = 4;
-
     /**
      * What the keeper works with.
      *
      * @param workers runs work that blocks, without a limit on how much at a time
-     * @param parallelism how many replicas open, close or get their files at a time
+     * @param parallelism how many replicas start, close or get their files at a time
      * @param repairsItself whether {@code --auto-repair} is on
      * @param random must not repeat itself in another process
      */
@@ -68,12 +65,13 @@ public final class Keeper implements Agent {
                         turns,
                         turns.new Lane(host.parallelism()),
                         turns.new Lane(SURVEYS_MAX),
-                        new Starts(STARTS_PER_FILE_TASK * host.parallelism(), turns, due::add),
+                        new Starts(host.parallelism(), turns, due::add),
                         new Comparisons(kept, host.peers(), turns, host.clock(), host.log()),
                         due::add);
         confirmations = new Confirmations(desk);
         upgrades = new UpgradeWatch(desk);
         control = new Control(desk, confirmations, this::tender);
+        kept.demands().onDemand(id -> turns.post(() -> lookIfTended(id)));
         turns.post(this::lookAtAll);
         turns.post(this::listFiles);
     }
@@ -139,6 +137,7 @@ public final class Keeper implements Agent {
     private void step(long clusterId) {
         if (!control.isFounding(clusterId) && !tender(clusterId).step()) {
             tenders.remove(clusterId);
+            desk.kept().demands().end(clusterId);
         }
         control.look(clusterId);
     }
@@ -149,6 +148,12 @@ public final class Keeper implements Agent {
             tender.stop();
         }
         return tender;
+    }
+
+    private void lookIfTended(long clusterId) {
+        if (tenders.containsKey(clusterId)) {
+            due.add(clusterId);
+        }
     }
 
     private void lookAtAll() {

@@ -35,6 +35,7 @@ public final class KeptKeyspaces implements LocalKeyspaces {
     private final Function<Replica, Group> groups;
     private final Map<Long, Replica> replicas = new ConcurrentHashMap<>();
     private final Map<Long, String> troubles = new ConcurrentHashMap<>();
+    private final Demands demands = new Demands();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
     private volatile List<String> olderMembers = List.of();
@@ -82,6 +83,18 @@ public final class KeptKeyspaces implements LocalKeyspaces {
     @Override
     public @Nullable String trouble(long clusterId) {
         return troubles.get(clusterId);
+    }
+
+    @Override
+    public void clientWaits(long clusterId) {
+        demands.addClient(clusterId);
+    }
+
+    /** A client of another member waits for a keyspace, which needs this member's replica. */
+    public void peerWaits(long clusterId) {
+        if (catalog().byClusterId(clusterId) != null) {
+            demands.addPeer(clusterId);
+        }
     }
 
     @Override
@@ -162,6 +175,10 @@ public final class KeptKeyspaces implements LocalKeyspaces {
 
     CompletionStage<Void> portsSettled() {
         return ports.get();
+    }
+
+    Demands demands() {
+        return demands;
     }
 
     CatalogStore store() {

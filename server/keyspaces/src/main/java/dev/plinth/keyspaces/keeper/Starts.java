@@ -1,8 +1,10 @@
 package dev.plinth.keyspaces.keeper;
 
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -11,7 +13,11 @@ import java.util.function.LongConsumer;
 /**
  * Lets only a few replicas start at a time. Hundreds of elections at once would take longer than
  * the election timeout, and so cause further ones. All members start their replicas in the same
- * order, so the few find each other.
+ * order, so the few find each other. Those that somebody waits for go first.
+ *
+ * <p>Clients make the members' orders differ. So a start competes for a place only with those of at
+ * least its own {@link Demand}. Otherwise each member could fill its places with replicas that wait
+ * for the others.
  */
 final class Starts {
     /** A group without a quorum must not keep the others waiting. */
@@ -22,21 +28,37 @@ final class Starts {
      */
     static final int PATIENCES_MAX = 10;
 
+    /** Who waits for a replica, in the order in which the replicas start. */
+    enum Demand {
+        /** A client of another member, whose replica runs already and needs a majority. */
+        PEER,
+        CLIENT,
+        NOBODY
+    }
+
     private static final class Start {
+        final Demand demand;
         BooleanSupplier isUnderWay = () -> false;
         int patiences;
+
+        Start(Demand demand) {
+            this.demand = demand;
+        }
     }
 
     private final int startingMax;
     private final Turns turns;
     private final LongConsumer look;
     private final Map<Long, Start> starting = new HashMap<>();
-    private final SequencedSet<Long> waiting = new LinkedHashSet<>();
+    private final Map<Demand, SequencedSet<Long>> waiting = new EnumMap<>(Demand.class);
 
     Starts(int startingMax, Turns turns, LongConsumer look) {
         this.startingMax = startingMax;
         this.turns = turns;
         this.look = look;
+        for (Demand demand : Demand.values()) {
+            waiting.put(demand, new LinkedHashSet<>());
+        }
     }
 
     /**
@@ -44,22 +66,28 @@ final class Starts {
      *
      * @param isUnderWay whether its start needs nothing but time
      */
-    boolean admits(long clusterId, BooleanSupplier isUnderWay) {
+    boolean admits(long clusterId, Demand demand, BooleanSupplier isUnderWay) {
         Start start = starting.get(clusterId);
         if (start == null) {
-            if (starting.size() >= startingMax) {
-                waiting.add(clusterId);
+            if (!hasRoom(demand)) {
+                Objects.requireNonNull(waiting.get(demand)).add(clusterId);
                 return false;
             }
-            start = begin(clusterId);
+            start = begin(clusterId, demand);
         }
         start.isUnderWay = isUnderWay;
         return true;
     }
 
-    private Start begin(long clusterId) {
-        Start start = new Start();
+    private boolean hasRoom(Demand demand) {
+        return starting.values().stream().filter(each -> each.demand.compareTo(demand) <= 0).count()
+                < startingMax;
+    }
+
+    private Start begin(long clusterId, Demand demand) {
+        Start start = new Start(demand);
         starting.put(clusterId, start);
+        waiting.values().forEach(line -> line.remove(clusterId));
         await(clusterId, start);
         return start;
     }
@@ -81,10 +109,15 @@ final class Starts {
 
     /** The replica serves. Further calls do nothing. */
     void ended(long clusterId) {
-        if (starting.remove(clusterId) != null && !waiting.isEmpty()) {
-            long next = waiting.removeFirst();
-            var _ = begin(next);
-            look.accept(next);
+        if (starting.remove(clusterId) == null) {
+            return;
         }
+        waiting.forEach((demand, line) -> {
+            while (!line.isEmpty() && hasRoom(demand)) {
+                long next = line.getFirst();
+                var _ = begin(next, demand);
+                look.accept(next);
+            }
+        });
     }
 }

@@ -136,7 +136,9 @@ final class Tender {
         }
         if (running.isAnnounced()) {
             desk.starts().ended(clusterId);
+            desk.kept().demands().end(clusterId);
         }
+        running.setAwaited(desk.kept().demands().hasClient(clusterId));
         if (isOutdated(running.id(), keyspace)) {
             close();
             return;
@@ -203,7 +205,11 @@ final class Tender {
         } else if (isSeated(storedId.getAsLong(), keyspace)) {
             // This needs no quorum of the main store.
             if (keyspace.state() == Keyspace.State.CREATING
-                    || desk.starts().admits(clusterId, this::isStartUnderWay)) {
+                    || desk.starts()
+                            .admits(
+                                    clusterId,
+                                    desk.kept().demands().of(clusterId),
+                                    this::isStartUnderWay)) {
                 open(keyspace);
             }
         } else if (mayTakeSeat()) {

@@ -15,7 +15,10 @@ final class Frame {
 
     /** Their positions are their numbers on the wire. */
     enum Kind {
-        /** Only keeps the connection alive. */
+        /**
+         * Keeps the connection alive. With a cluster ID, it also asks the receiver to start that
+         * replica first. Release 0.4.0 ignores the ID, but would refuse another kind of frame.
+         */
         BEAT,
         /** A replica runs at the sender. The value is its ID. */
         PRESENT,

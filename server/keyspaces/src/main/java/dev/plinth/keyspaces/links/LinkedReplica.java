@@ -43,6 +43,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     // Guarded by this. raft does not repeat proposals, so they wait while a link is reopened.
     private @Nullable MessageQueue held;
     private long heldFor;
+    private boolean isAwaited;
     private boolean isStarted;
     private boolean isClosed;
 
@@ -155,6 +156,18 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
             isStarted = true;
             links.execute(() -> links.started(this));
         }
+    }
+
+    /** While this is set, members that have not started their replica are asked to do so. */
+    public synchronized void setAwaited(boolean isAwaitedNow) {
+        if (isAwaitedNow && !isAwaited) {
+            links.execute(() -> links.awaited(this));
+        }
+        isAwaited = isAwaitedNow;
+    }
+
+    synchronized boolean isAwaited() {
+        return isAwaited;
     }
 
     private void tellIfRemoved(Contact contact) {

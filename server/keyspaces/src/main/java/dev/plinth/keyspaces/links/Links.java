@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -64,6 +65,7 @@ public final class Links {
     private final Map<Long, LinkedReplica> replicas = new LinkedHashMap<>();
     private final Map<Long, Link> links = new LinkedHashMap<>();
     private @Nullable ClusterView followed;
+    private volatile LongConsumer onRequest = _ -> {};
     private boolean isClosed;
 
     /**
@@ -92,6 +94,14 @@ public final class Links {
             LinkedReplica.Snapshots snapshots,
             Log log) {
         return new LinkedReplica(this, clusterId, replicaId, receiver, snapshots, log);
+    }
+
+    /**
+     * Sets what gets the cluster ID of a replica that another member {@linkplain
+     * LinkedReplica#setAwaited asks for}. It must not block. Any thread.
+     */
+    public void onRequest(LongConsumer listener) {
+        onRequest = listener;
     }
 
     /** How often to call {@link #tick}. Do not make up for ticks that were missed. */
@@ -186,6 +196,16 @@ public final class Links {
         replicas.put(replica.clusterId(), replica);
         forEachSession(session -> session.started(replica));
         followMembers();
+    }
+
+    void awaited(LinkedReplica replica) {
+        forEachSession(session -> session.requestIfAwaited(replica));
+    }
+
+    void requested(long clusterId) {
+        if (!replicas.containsKey(clusterId)) {
+            onRequest.accept(clusterId);
+        }
     }
 
     void stopped(LinkedReplica replica) {

@@ -80,6 +80,7 @@ final class Session {
         bulk.hear();
         links.replicas().forEach(replica -> announce(Frame.Kind.PRESENT, replica));
         signal(small, Frame.Kind.LISTED);
+        links.replicas().forEach(this::requestIfAwaited);
     }
 
     private void announce(Frame.Kind kind, LinkedReplica replica) {
@@ -95,6 +96,12 @@ final class Session {
     void started(LinkedReplica replica) {
         announce(Frame.Kind.PRESENT, replica);
         pair(replica.clusterId());
+    }
+
+    void requestIfAwaited(LinkedReplica replica) {
+        if (replica.isAwaited()) {
+            announce(Frame.Kind.BEAT, replica);
+        }
     }
 
     void stopped(LinkedReplica replica) {
@@ -125,7 +132,11 @@ final class Session {
             return;
         }
         switch (frame.kind) {
-            case BEAT -> {}
+            case BEAT -> {
+                if (frame.clusterId != 0) {
+                    links.requested(frame.clusterId);
+                }
+            }
             case PRESENT -> {
                 if (!ReplicaIds.isOn(frame.value, link.memberId())) {
                     throw new StreamFormatException(

@@ -62,6 +62,12 @@ public interface LocalKeyspaces {
         return !replica.refusesAsLearner() || (self != null && self.isLearner());
     }
 
+    /**
+     * A client has asked for a keyspace that does not serve here yet, so its replicas should start
+     * before the others. This does not block.
+     */
+    default void clientWaits(long clusterId) {}
+
     /** Why a keyspace's replica does not run here; null if it does, or is only starting. */
     @Nullable String trouble(long clusterId);
 

@@ -48,6 +48,9 @@ public interface Replica extends AutoCloseable {
     /** Whether it knows no leader, although it is in contact with a majority of the voters. */
     boolean isElecting();
 
+    /** While a client waits for it, the other members are asked to start their replicas first. */
+    default void setAwaited(boolean isAwaited) {}
+
     default boolean refusesAsLearner() {
         return opened().consensus().member().isLearner() && !services().state().servesAsLearner();
     }

@@ -20,6 +20,9 @@ public interface ReplicaNetwork {
 
         /** Serves such requests. Raft's messages and snapshots need no endpoint. */
         void serve(PeerRoute route, PeerRouter.Endpoint endpoint);
+
+        /** See {@link Replica#setAwaited}. */
+        default void setAwaited(boolean isAwaited) {}
     }
 
     /**

@@ -59,6 +59,7 @@ final class RunningReplica implements Replica {
     private final GroupSettings settings;
     private final ConnectedMember member;
     private final DiskWatchdog watchdog;
+    private final ReplicaNetwork.Attachment network;
     private final PeerTransport transport;
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
             addedCalls = new LinkedHashMap<>();
@@ -142,8 +143,7 @@ final class RunningReplica implements Replica {
         opened.membership().onChange(this::changed);
         startFiller(threads.agents());
 
-        ReplicaNetwork.Attachment network =
-                shared.network().attach(around, wired.engine(), wired.core(), parts);
+        network = shared.network().attach(around, wired.engine(), wired.core(), parts);
         transport = network.transport();
         member =
                 wired.connect(
@@ -164,7 +164,7 @@ final class RunningReplica implements Replica {
         for (MemberExtension each : extensions) {
             each.attach(host);
         }
-        servePeers(network);
+        servePeers();
         parts.onClose("proposals", consensus);
         for (MemberExtension each : extensions) {
             each.start(host);
@@ -210,7 +210,7 @@ final class RunningReplica implements Replica {
     }
 
     /** Only the leader promotes a replica, so nobody may ask it to. */
-    private void servePeers(ReplicaNetwork.Attachment network) {
+    private void servePeers() {
         LeaseEndpoint leases = new LeaseEndpoint(opened.consensus().member(), member.ownLeases());
         network.serve(PeerRoute.LEASES, leases);
         network.serve(PeerRoute.LEASES_INTERNAL, leases);
@@ -344,6 +344,11 @@ final class RunningReplica implements Replica {
         List<Long> voters = opened.membership().view().confState().voters();
         return opened.consensus().member().leaderId() == 0
                 && voters.stream().filter(this::isInContact).count() * 2 > voters.size();
+    }
+
+    @Override
+    public void setAwaited(boolean isAwaited) {
+        network.setAwaited(isAwaited);
     }
 
     @Override

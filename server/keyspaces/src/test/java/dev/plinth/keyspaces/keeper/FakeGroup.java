@@ -21,6 +21,7 @@ final class FakeGroup {
         final Runnable onChange;
         Keyspace settings;
         Replica.@Nullable End end;
+        boolean isAwaited;
 
         Running(FakeMember member, Keyspace settings, Runnable onChange) {
             this.member = member;
@@ -74,6 +75,10 @@ final class FakeGroup {
                                     case "end" -> one.end;
                                     case "update" -> {
                                         one.settings = (Keyspace) arguments[0];
+                                        yield one;
+                                    }
+                                    case "setAwaited" -> {
+                                        one.isAwaited = (Boolean) arguments[0];
                                         yield one;
                                     }
                                     case "close" -> running.remove(id);

@@ -72,6 +72,31 @@ class KeeperTest {
                 each -> assertEquals(Long.MAX_VALUE, each.up().keeper.idleNanosMax()));
     }
 
+    @Test
+    void replicaThatAClientWaitsForStartsBeforeTheRestAndAsksForTheOthers() {
+        List<Long> ids = new ArrayList<>();
+        for (int i = 0; i < 12; i++) {
+            ids.add(create("k" + i));
+        }
+        ids.forEach(id -> cluster.group(id).setSlow(true));
+        one.restart();
+        cluster.run(0);
+        List<Long> waiting = ids.stream().filter(id -> !cluster.group(id).runsOn(one)).toList();
+        FakeGroup wanted = cluster.group(waiting.getLast());
+        FakeGroup requested = cluster.group(waiting.get(waiting.size() - 2));
+
+        one.up().kept.clientWaits(waiting.getLast());
+        one.up().kept.peerWaits(waiting.get(waiting.size() - 2));
+        cluster.run(0);
+
+        assertEquals(2, waiting.stream().filter(id -> cluster.group(id).runsOn(one)).count());
+        assertTrue(requireNonNull(wanted.running.get(1L)).isAwaited);
+        assertEquals(false, requireNonNull(requested.running.get(1L)).isAwaited);
+        wanted.setSlow(false);
+        cluster.run(0);
+        assertEquals(false, requireNonNull(wanted.running.get(1L)).isAwaited);
+    }
+
     /** A replica closes only after its queued entries, which a tenant can make slow. */
     @Test
     void replicasThatTakeLongToCloseDoNotKeepAnotherFromStarting() {

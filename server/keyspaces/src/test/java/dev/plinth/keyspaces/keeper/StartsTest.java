@@ -2,9 +2,11 @@ package dev.plinth.keyspaces.keeper;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.keyspaces.keeper.Starts.Demand;
 import dev.plinth.server.testing.TestClock;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -19,10 +21,10 @@ class StartsTest {
     @BeforeEach
     void fill() {
         for (long id = 1; id <= 8; id++) {
-            assertThat(starts.admits(id, () -> isUnderWay)).isTrue();
+            assertThat(starts.admits(id, Demand.NOBODY, () -> isUnderWay)).isTrue();
         }
-        assertThat(starts.admits(101, () -> isUnderWay)).isFalse();
-        assertThat(starts.admits(102, () -> isUnderWay)).isFalse();
+        assertThat(starts.admits(101, Demand.NOBODY, () -> isUnderWay)).isFalse();
+        assertThat(starts.admits(102, Demand.NOBODY, () -> isUnderWay)).isFalse();
     }
 
     @Test
@@ -30,8 +32,24 @@ class StartsTest {
         starts.ended(7);
         starts.ended(7);
         assertThat(looked).containsExactly(101L);
-        assertThat(starts.admits(102, () -> isUnderWay)).isFalse();
-        assertThat(starts.admits(101, () -> isUnderWay)).isTrue();
+        assertThat(starts.admits(102, Demand.NOBODY, () -> isUnderWay)).isFalse();
+        assertThat(starts.admits(101, Demand.NOBODY, () -> isUnderWay)).isTrue();
+    }
+
+    @Test
+    void replicasThatSomebodyWaitsForPassTheOthersButAreLimitedToo() {
+        for (long id = 201; id <= 208; id++) {
+            assertThat(starts.admits(id, Demand.CLIENT, () -> isUnderWay)).isTrue();
+        }
+        assertThat(starts.admits(102, Demand.CLIENT, () -> isUnderWay)).isFalse();
+        assertThat(starts.admits(301, Demand.PEER, () -> isUnderWay)).isTrue();
+
+        starts.ended(301);
+        starts.ended(201);
+        assertThat(looked).containsExactly(102L);
+
+        LongStream.rangeClosed(1, 208).forEach(starts::ended);
+        assertThat(looked).containsExactly(102L, 101L);
     }
 
     @Test

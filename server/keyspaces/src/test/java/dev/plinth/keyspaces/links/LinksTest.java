@@ -104,6 +104,29 @@ class LinksTest {
         otherOne.reports.clear();
     }
 
+    @Test
+    void awaitedReplicaAsksTheMembersThatLackItAlsoAfterTheyStartLater() {
+        List<Long> requested = new ArrayList<>();
+        net.host(2).links().onRequest(requested::add);
+        Side awaited = new Side(9, 1);
+        Side served = new Side(10, 1);
+        one.transport.setAwaited(true);
+        awaited.transport.setAwaited(true);
+        awaited.transport.setAwaited(true);
+        served.transport.setAwaited(true);
+        net.run(SECOND);
+        assertThat(requested).containsExactly(9L, 10L);
+
+        requested.clear();
+        served.transport.setAwaited(false);
+        net.host(2).kill();
+        net.host(2).start();
+        net.host(2).links().onRequest(requested::add);
+        var _ = new Side(7, 2);
+        net.run(SECOND);
+        assertThat(requested).containsExactly(9L);
+    }
+
     private void awaitEnded(long limit) {
         assertThat(net.runUntil(() -> one.reports.contains("ended"), limit)).isTrue();
     }

@@ -130,6 +130,11 @@ final class AttachedReplica
     }
 
     @Override
+    public void setAwaited(boolean isAwaited) {
+        transport.setAwaited(isAwaited);
+    }
+
+    @Override
     public boolean offer(Message message, long memberId) {
         ClusterMember member = shared.members().get().members().get(memberId);
         if (member == null) {

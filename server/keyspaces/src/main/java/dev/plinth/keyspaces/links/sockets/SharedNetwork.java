@@ -32,6 +32,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 
 /**
@@ -134,6 +135,11 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
                 loop.scheduleWithFixedDelay(
                         this::tick, links.tickNanos(), links.tickNanos(), TimeUnit.NANOSECONDS);
         paths.leadTo(this::route);
+    }
+
+    /** See {@link Links#onRequest}. */
+    public void onRequest(LongConsumer listener) {
+        links.onRequest(listener);
     }
 
     private static Executor unlessStopped(Executor threads) {
