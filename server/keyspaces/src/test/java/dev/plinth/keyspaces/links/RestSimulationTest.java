@@ -248,13 +248,37 @@ class RestSimulationTest {
         }
     }
 
-    @Test
-    void mostGroupsElectBeforeTheTimeoutAfterARestart() {
-        start(3, 8, 1);
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void groupsElectInOneTermSoonAfterARestart(long seed) {
+        start(3, 8, seed);
+        List<Long> terms = groups.stream().map(group -> leader(group).member().raftTerm()).toList();
         all().forEach(SimulatedReplica::stop);
         all().forEach(SimulatedReplica::start);
-        net.run(900 * MILLI);
-        assertThat(groups).filteredOn(RestSimulationTest::agree).hasSizeGreaterThan(4);
+
+        net.run(250 * MILLI);
+
+        for (int i = 0; i < groups.size(); i++) {
+            assertThat(agree(groups.get(i))).isTrue();
+            assertThat(leader(groups.get(i)).member().raftTerm()).isEqualTo(terms.get(i) + 1);
+        }
+    }
+
+    @Test
+    void followerThatRestartsDoesNotDeposeItsLeader() {
+        start(3, 8, 1);
+        for (List<SimulatedReplica> group : groups) {
+            SimulatedReplica leader = leader(group);
+            long term = leader.member().raftTerm();
+            SimulatedReplica restarted = follower(group);
+            restarted.stop();
+            net.run(SECOND);
+            restarted.start();
+            net.run(SECOND);
+
+            assertThat(agree(group) && leader.leads()).isTrue();
+            assertThat(leader.member().raftTerm()).isEqualTo(term);
+        }
     }
 
     @Test

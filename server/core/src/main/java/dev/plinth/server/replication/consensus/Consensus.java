@@ -48,9 +48,6 @@ import org.jspecify.annotations.Nullable;
  * connect their wakers, or call them in turn from a single thread.
  */
 public final class Consensus implements AutoCloseable {
-    /** Long enough for the heartbeat of a leader that the group already has. */
-    private static final int FIRST_WAIT_TICKS = 3;
-
     /**
      * The settings.
      *
@@ -344,13 +341,11 @@ public final class Consensus implements AutoCloseable {
     }
 
     /**
-     * Shortens the first wait for a leader, for a member that may rest: its ticks only begin once
-     * it is in contact with a majority. Without pre-vote, an early campaign could depose a leader.
+     * Lets a member that may rest campaign as soon as it is in contact with a majority. Without
+     * pre-vote, it still waits for the timeout, because an early campaign could depose a leader.
      */
     public void shortenFirstElection() {
-        if (settings.isPreVote()) {
-            raft.skipWithFirstTick(settings.electionTicks() - FIRST_WAIT_TICKS);
-        }
+        peers.campaignAtStart();
     }
 
     /** Whether something waits here that only ticks repeat, time out or end. */

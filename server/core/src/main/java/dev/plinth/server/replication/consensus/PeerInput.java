@@ -10,6 +10,7 @@ import dev.plinth.server.replication.proposals.ProposalPacer;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,7 @@ final class PeerInput implements MessageReceiver {
     private final EndedLeader endedLeader;
     private final Departure departure;
     private final Rest rest;
+    private final LongPredicate isInContact;
     private final Clock clock;
     private final SnapshotDeliveries deliveries = new SnapshotDeliveries();
     private final ForwardedProposals forwarded;
@@ -48,6 +50,7 @@ final class PeerInput implements MessageReceiver {
         this.endedLeader = endedLeader;
         this.departure = departure;
         this.rest = rest;
+        this.isInContact = rest::isInContact;
         this.clock = clock;
     }
 
@@ -153,6 +156,11 @@ final class PeerInput implements MessageReceiver {
         endedLeader.amongMany(groupId);
     }
 
+    /** See {@link EndedLeader#campaignAtStart}. */
+    void campaignAtStart() {
+        inbox.add(_ -> endedLeader.campaignAtStart());
+    }
+
     /** Whether the leader was given up before the election timeout. Only for the raft loop. */
     boolean isLeaderLostEarly() {
         return endedLeader.isEarly();
@@ -164,6 +172,7 @@ final class PeerInput implements MessageReceiver {
         departure.tick(nowNanos);
         endedLeader.forgetIfSilent(node, publisher.members());
         forwarded.tick(nowNanos);
+        endedLeader.planFirstCampaign(node, publisher.members(), isInContact);
         return endedLeader.tick(node);
     }
 }

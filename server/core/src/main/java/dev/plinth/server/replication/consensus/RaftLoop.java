@@ -88,7 +88,6 @@ public final class RaftLoop implements Agent {
     private LongConsumer ticked = _ -> {};
     private long nextTickNanos;
     private boolean isCampaignWanted;
-    private int firstTicksToSkip;
 
     /** When the next turn is due even if nothing arrives. */
     private volatile long nextTurnNanos;
@@ -247,11 +246,6 @@ public final class RaftLoop implements Agent {
         inbox.add(target -> skip(target, ticks));
     }
 
-    /** Like {@link #skipTicks}, but not before the next tick. */
-    void skipWithFirstTick(int ticks) {
-        inbox.add(_ -> firstTicksToSkip = ticks);
-    }
-
     private void skip(RawNode target, int ticks) {
         for (int i = 0; i < ticks && waitsForLeader(target); i++) {
             target.tick();
@@ -381,9 +375,7 @@ public final class RaftLoop implements Agent {
         }
         if (!isStoringVote()) {
             node.tick();
-            skip(node, firstTicksToSkip);
         }
-        firstTicksToSkip = 0;
         output.tick();
         stalls.tick(node);
         publisher.publishProgress();

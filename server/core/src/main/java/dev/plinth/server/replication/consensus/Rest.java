@@ -121,7 +121,7 @@ final class Rest {
                 node.term(), publisher.status().leaderId(), publisher.members(), contactEpoch());
     }
 
-    private boolean isInContact(long id) {
+    boolean isInContact(long id) {
         return id == localId || transport.connectedSinceNanos(id).isPresent();
     }
 

@@ -9,6 +9,8 @@ import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Role;
 import dev.plinth.raft.SoftState;
+import java.util.List;
+import java.util.function.LongPredicate;
 
 /**
  * Replaces a leader whose process has ended, without waiting for the election timeout.
@@ -23,6 +25,9 @@ import dev.plinth.raft.SoftState;
  * the old leader lives on beside the new one and may renew leases. A new leader allows for that,
  * unless it is an etcd. So until the election timeout, this member only votes for candidates that
  * say they do.
+ *
+ * <p>The members of a group that has just started have no leader either, and use the same order if
+ * they are told to {@link #campaignAtStart}.
  *
  * <p>A learner never campaigns, so raft lets it believe in its last leader for ever. Here it gives
  * up a leader that is silent for the election timeout, as a voter does.
@@ -48,6 +53,9 @@ public final class EndedLeader {
     /** Ticks until this member campaigns; 0 if it does not plan to. */
     private int ticksLeft;
 
+    /** Whether the first campaign after the start has yet to be planned. */
+    private boolean isStarting;
+
     /** For how many ticks this learner has not heard from a leader. */
     private int silentTicks;
 
@@ -70,6 +78,37 @@ public final class EndedLeader {
         groupId = id | 1;
     }
 
+    /**
+     * Lets this member campaign in its turn as soon as it is in contact with a majority, unless it
+     * has heard of a leader or a candidate by then. If the group has a leader, the others refuse.
+     */
+    public void campaignAtStart() {
+        isStarting = isPreVote;
+    }
+
+    /** Plans the campaign of {@link #campaignAtStart}. Call this before each {@link #tick}. */
+    public void planFirstCampaign(RawNode node, ConfState members, LongPredicate isInContact) {
+        if (!isStarting) {
+            return;
+        }
+        List<Long> present = members.voters().stream().filter(isInContact::test).toList();
+        if (!isWithoutLeader(node)) {
+            isStarting = false;
+        } else if (present.size() > members.voters().size() / 2) {
+            plan(node, present);
+        }
+    }
+
+    private void plan(RawNode node, List<Long> candidates) {
+        isStarting = false;
+        earlyTicks = electionTicks;
+        long localId = node.basicStatus().id();
+        if (isPreVote && candidates.contains(localId)) {
+            long earlier = candidates.stream().filter(id -> isBefore(id, localId)).count();
+            ticksLeft = 1 + TICKS_APART * Math.toIntExact(earlier);
+        }
+    }
+
     private boolean isBefore(long id, long other) {
         return Long.compareUnsigned(rank(id), rank(other)) < 0;
     }
@@ -90,11 +129,12 @@ public final class EndedLeader {
      * @return whether raft may see this request for a vote or pre-vote
      */
     public boolean givesWay(RawNode node, Message request) {
-        if (groupId == 0 || !isEarly()) {
+        if (groupId == 0 || !(isEarly() || isStarting)) {
             return true;
         }
         if (request.index() >= node.lastIndex()) {
             ticksLeft = 0;
+            isStarting = false;
         }
         BasicStatus own = node.basicStatus();
         Role role = own.softState().role();
@@ -122,17 +162,7 @@ public final class EndedLeader {
             return;
         }
         node.forgetLeader();
-        earlyTicks = electionTicks;
-        long localId = node.basicStatus().id();
-        if (isPreVote && members.voters().contains(localId)) {
-
-            long earlier =
-                    members.voters().stream()
-                            .filter(id -> id != memberId)
-                            .filter(id -> isBefore(id, localId))
-                            .count();
-            ticksLeft = 1 + TICKS_APART * Math.toIntExact(earlier);
-        }
+        plan(node, members.voters().stream().filter(id -> id != memberId).toList());
     }
 
     /** Whether this member should campaign now. Call this once per tick. */
