@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Carries out the decisions of the {@link Reception} on sockets. Any thread. */
 final class Doorway {
-    /** How long a connection waits for a keyspace that is starting. */
+    /** How long a connection waits for a keyspace before the reception decides again. */
     private static final long WAIT_SECONDS = 2;
 
     /** How long a refused connection stays open, so that its client can learn the reason. */

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -51,6 +52,7 @@ public final class Entrance implements AutoCloseable {
     private final AtomicReference<@Nullable CompletableFuture<Void>> nextReview =
             new AtomicReference<>();
 
+    private final Set<Long> changedReplicas = ConcurrentHashMap.newKeySet();
     private final AtomicBoolean isRetrying = new AtomicBoolean();
     private volatile boolean isClosed;
 
@@ -109,6 +111,7 @@ public final class Entrance implements AutoCloseable {
                         name -> reception.rules().isTenant(name),
                         replica -> doorway.servicesOf(replica).get().endpoints()));
         clients.routeWith(doorway.router(0)).forEach(doorway::adopt);
+        keyspaces.onReplicaChange(changedReplicas::add);
         keyspaces.onChange(this::changed);
         changed();
     }
@@ -204,8 +207,10 @@ public final class Entrance implements AutoCloseable {
     private void review(CompletableFuture<Void> done) {
         synchronized (ports) {
             nextReview.set(null);
+            Set<Long> changed = Set.copyOf(changedReplicas);
+            changed.forEach(changedReplicas::remove);
             try {
-                reception.review();
+                reception.review(changed::contains);
                 doorway.forgetClosedReplicas(keyspaces);
                 if (!isClosed && clients.main() == null && servesByName()) {
                     clients.listenEarly(memory);
@@ -214,6 +219,7 @@ public final class Entrance implements AutoCloseable {
                     retryLater();
                 }
             } catch (RuntimeException e) {
+                changedReplicas.addAll(changed);
                 if (!isClosed) {
                     log.error("cannot follow a change of the keyspaces; will try again", e);
                     retryLater();

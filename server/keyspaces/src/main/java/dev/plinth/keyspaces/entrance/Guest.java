@@ -13,7 +13,10 @@ public interface Guest {
 
     void refuse(Visitor visitor, Refusal why);
 
-    /** Its keyspace may be ready in a moment. It calls {@link Reception#giveUp} after a while. */
+    /**
+     * Its keyspace may be ready in a moment. It calls {@link Reception#giveUp} after a while, and
+     * may be told to wait again.
+     */
     void await();
 
     /** Closes it without a word. */

@@ -7,13 +7,13 @@ import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
 import java.util.SequencedSet;
+import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +33,10 @@ public final class Reception {
 
     private record Refused(Refusal why) implements Verdict {}
 
-    private record Stay(Visitor visitor, Verdict verdict) {}
+    /**
+     * @param clusterId the keyspace that the rules have chosen; 0 if there is none
+     */
+    private record Stay(Visitor visitor, Verdict verdict, long clusterId) {}
 
     /** The rules, and what they were made from. */
     private record Known(Catalog catalog, ClusterView members, Rules rules) {}
@@ -47,6 +50,9 @@ public final class Reception {
     private final SequencedSet<Guest> strangers = new LinkedHashSet<>();
 
     private volatile @Nullable Known known;
+
+    /** Those by which the last review has decided. */
+    private @Nullable Rules reviewed;
 
     /**
      * @param ownUrls this member's client URLs, which the cluster may not know yet
@@ -119,20 +125,24 @@ public final class Reception {
     /** The main store served it before there were keyspaces. The next review decides on it. */
     public synchronized void adopt(Guest guest, Visitor visitor) {
         left(guest);
-        stays.put(guest, new Stay(visitor, new ToMain()));
+        stays.put(guest, new Stay(visitor, new ToMain(), 0));
         shares.add(Shares.MAIN);
     }
 
-    /** Ends its wait, if it still waits. */
+    /**
+     * Ends its wait, unless its replica is about to start. After a restart, hundreds of refused
+     * clients would repeat their calls, and take the processor from the starts that they wait for.
+     */
     public void giveUp(Guest guest) {
         Runnable action;
         synchronized (this) {
             Stay stay = stays.get(guest);
-            if (stay == null || !(stay.verdict() instanceof Waiting)) {
+            if (stay == null || !(stay.verdict() instanceof Waiting(long clusterId))) {
                 return;
             }
             Visitor visitor = stay.visitor();
-            action = bind(guest, visitor, decide(rules(), visitor, /* mayWait= */ false));
+            boolean mayWait = keyspaces.isStarting(clusterId);
+            action = bind(guest, visitor, decide(rules(), visitor, mayWait));
         }
         action.run();
     }
@@ -147,21 +157,36 @@ public final class Reception {
         }
     }
 
-    /** Call this after each change of the catalog, the members or a replica. */
-    public void review() {
+    /**
+     * Call this after each change of the catalog, the members or a replica. While the rules stay
+     * the same, it skips the connections of keyspaces whose replica has not changed, because a
+     * restart or a crash changes hundreds of replicas one after the other.
+     *
+     * @param hasChanged whether a keyspace's replica may have changed since the last call
+     */
+    public void review(LongPredicate hasChanged) {
         List<Runnable> actions = new ArrayList<>();
         synchronized (this) {
             Rules rules = rules();
-            for (Map.Entry<Guest, Stay> entry : new HashMap<>(stays).entrySet()) {
+            boolean areRulesNew = !rules.equals(reviewed);
+            Map<Guest, Stay> concerned = new LinkedHashMap<>();
+            stays.forEach((guest, stay) -> {
+                if (areRulesNew || stay.clusterId() == 0 || hasChanged.test(stay.clusterId())) {
+                    concerned.put(guest, stay);
+                }
+            });
+            for (Map.Entry<Guest, Stay> entry : concerned.entrySet()) {
                 Guest guest = entry.getKey();
                 Stay stay = entry.getValue();
                 boolean waits = stay.verdict() instanceof Waiting;
                 Verdict now = decide(rules, stay.visitor(), waits);
                 // One that has waited may have taken this one's place.
-                if (now.equals(stay.verdict()) || !stays.containsKey(guest)) {
+                if (!stays.containsKey(guest)) {
                     continue;
                 }
-                if (waits) {
+                if (now.equals(stay.verdict())) {
+                    stays.put(guest, new Stay(stay.visitor(), now, chosen(stay.visitor())));
+                } else if (waits) {
                     actions.add(bind(guest, stay.visitor(), now));
                 } else {
                     // Also a refused one, whose client then connects again and is served.
@@ -169,6 +194,7 @@ public final class Reception {
                     actions.add(guest::cut);
                 }
             }
+            reviewed = rules;
         }
         actions.forEach(Runnable::run);
     }
@@ -265,7 +291,7 @@ public final class Reception {
     }
 
     private Runnable enter(Guest guest, Visitor visitor, Verdict verdict) {
-        stays.put(guest, new Stay(visitor, verdict));
+        stays.put(guest, new Stay(visitor, verdict, chosen(visitor)));
         shares.add(owner(verdict));
         if (verdict instanceof Refused) {
             strangers.add(guest);
@@ -276,6 +302,12 @@ public final class Reception {
             case Waiting _ -> guest::await;
             case Refused(Refusal why) -> () -> guest.refuse(visitor, why);
         };
+    }
+
+    private long chosen(Visitor visitor) {
+        return reviewedRules().choose(visitor) instanceof Choice.To(Keyspace keyspace)
+                ? keyspace.clusterId()
+                : 0;
     }
 
     private static Object owner(Verdict verdict) {

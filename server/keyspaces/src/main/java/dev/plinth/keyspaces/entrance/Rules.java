@@ -34,6 +34,7 @@ public final class Rules {
     private final Set<String> retiredClientNames;
     private final Set<String> retiredServerNames;
     private final Set<String> holds;
+    private final Set<Integer> ports;
     private final boolean knowsServerNames;
     private final boolean guardsMain;
 
@@ -60,6 +61,11 @@ public final class Rules {
                 }
             }
         }
+        ports =
+                byPort.values().stream()
+                        .filter(each -> each.state() != State.DELETED)
+                        .map(each -> each.address().port())
+                        .collect(Collectors.toUnmodifiableSet());
         guardsMain = catalog.access().guardsMain();
         knowsServerNames = !byServerName.isEmpty() || !catalog.retired().serverNames().isEmpty();
         byServerName.remove("");
@@ -202,9 +208,6 @@ public final class Rules {
 
     /** The ports to listen on. A deleted keyspace frees its port. */
     Set<Integer> ports() {
-        return byPort.values().stream()
-                .filter(each -> each.state() != State.DELETED)
-                .map(each -> each.address().port())
-                .collect(Collectors.toSet());
+        return ports;
     }
 }

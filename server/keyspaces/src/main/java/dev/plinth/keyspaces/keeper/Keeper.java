@@ -71,6 +71,7 @@ public final class Keeper implements Agent {
         confirmations = new Confirmations(desk);
         upgrades = new UpgradeWatch(desk);
         control = new Control(desk, confirmations, this::tender);
+        kept.followStarts(desk.starts()::isPending);
         kept.demands().onDemand(id -> turns.post(() -> lookIfTended(id)));
         turns.post(this::lookAtAll);
         turns.post(this::listFiles);

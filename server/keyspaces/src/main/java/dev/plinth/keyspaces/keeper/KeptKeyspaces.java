@@ -20,6 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +39,7 @@ public final class KeptKeyspaces implements LocalKeyspaces {
     private final Demands demands = new Demands();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
+    private volatile LongPredicate starting = _ -> false;
     private volatile List<String> olderMembers = List.of();
     private volatile Supplier<CompletionStage<Void>> ports =
             () -> CompletableFuture.completedStage(null);
@@ -88,6 +90,15 @@ public final class KeptKeyspaces implements LocalKeyspaces {
     @Override
     public void clientWaits(long clusterId) {
         demands.addClient(clusterId);
+    }
+
+    @Override
+    public boolean isStarting(long clusterId) {
+        return starting.test(clusterId);
+    }
+
+    void followStarts(LongPredicate isStarting) {
+        starting = isStarting;
     }
 
     /** A client of another member waits for a keyspace, which needs this member's replica. */

@@ -6,6 +6,8 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedSet;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
@@ -52,6 +54,9 @@ final class Starts {
     private final Map<Long, Start> starting = new HashMap<>();
     private final Map<Demand, SequencedSet<Long>> waiting = new EnumMap<>(Demand.class);
 
+    /** Those that wait or start, for other threads. */
+    private final Set<Long> pending = ConcurrentHashMap.newKeySet();
+
     Starts(int startingMax, Turns turns, LongConsumer look) {
         this.startingMax = startingMax;
         this.turns = turns;
@@ -69,6 +74,7 @@ final class Starts {
     boolean admits(long clusterId, Demand demand, BooleanSupplier isUnderWay) {
         Start start = starting.get(clusterId);
         if (start == null) {
+            pending.add(clusterId);
             if (!hasRoom(demand)) {
                 Objects.requireNonNull(waiting.get(demand)).add(clusterId);
                 return false;
@@ -77,6 +83,11 @@ final class Starts {
         }
         start.isUnderWay = isUnderWay;
         return true;
+    }
+
+    /** Whether a replica waits for a place or has one. Any thread. */
+    boolean isPending(long clusterId) {
+        return pending.contains(clusterId);
     }
 
     private boolean hasRoom(Demand demand) {
@@ -112,6 +123,7 @@ final class Starts {
         if (starting.remove(clusterId) == null) {
             return;
         }
+        pending.remove(clusterId);
         waiting.forEach((demand, line) -> {
             while (!line.isEmpty() && hasRoom(demand)) {
                 long next = line.getFirst();

@@ -68,6 +68,11 @@ public interface LocalKeyspaces {
      */
     default void clientWaits(long clusterId) {}
 
+    /** Whether a keyspace's replica waits for its turn to start, or is starting and on its way. */
+    default boolean isStarting(long clusterId) {
+        return false;
+    }
+
     /** Why a keyspace's replica does not run here; null if it does, or is only starting. */
     @Nullable String trouble(long clusterId);
 

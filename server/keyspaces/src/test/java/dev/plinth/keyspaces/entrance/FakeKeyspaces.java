@@ -29,6 +29,8 @@ import org.jspecify.annotations.Nullable;
 final class FakeKeyspaces implements LocalKeyspaces {
     final Map<Long, Replica> running = new ConcurrentHashMap<>();
     final Map<Long, String> troubles = new ConcurrentHashMap<>();
+    final Set<Long> starting = ConcurrentHashMap.newKeySet();
+    private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final ClusterView members =
             new ClusterView(
@@ -96,6 +98,9 @@ final class FakeKeyspaces implements LocalKeyspaces {
     }
 
     void changed() {
+        for (Keyspace each : catalog.keyspaces()) {
+            replicaListeners.forEach(listener -> listener.accept(each.clusterId()));
+        }
         listeners.forEach(Runnable::run);
     }
 
@@ -125,6 +130,11 @@ final class FakeKeyspaces implements LocalKeyspaces {
     }
 
     @Override
+    public boolean isStarting(long clusterId) {
+        return starting.contains(clusterId);
+    }
+
+    @Override
     public @Nullable String trouble(long clusterId) {
         return troubles.get(clusterId);
     }
@@ -141,6 +151,6 @@ final class FakeKeyspaces implements LocalKeyspaces {
 
     @Override
     public void onReplicaChange(LongConsumer listener) {
-        throw new UnsupportedOperationException();
+        replicaListeners.add(listener);
     }
 }

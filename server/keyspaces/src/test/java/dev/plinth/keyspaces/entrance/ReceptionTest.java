@@ -88,15 +88,49 @@ class ReceptionTest {
         assertThat(List.of(patient.state, late.state)).containsExactly("waiting", "creating");
 
         keyspaces.set(Address.NONE, running(1, ""));
-        reception.review();
+        reception.review(_ -> true);
         reception.giveUp(patient);
         assertThat(List.of(patient.state, late.state)).containsExactly("served", "cut");
 
         keyspaces.running.clear();
         keyspaces.troubles.put(1L, "damaged");
-        reception.review();
+        reception.review(_ -> true);
         assertThat(patient.state).isEqualTo("cut");
         assertThat(connect(1, "").state).isEqualTo("not-running-here");
+    }
+
+    @Test
+    void clientWaitsForAsLongAsItsReplicaIsOnItsWay() {
+        keyspaces.set(Address.NONE, running(1, ""), running(2, ""));
+        keyspaces.running.clear();
+        keyspaces.starting.addAll(List.of(1L, 2L));
+        List<Client> clients = List.of(connect(1, ""), connect(2, ""));
+        clients.forEach(reception::giveUp);
+        assertThat(clients).extracting(each -> each.state).containsOnly("waiting");
+
+        var _ = running(1, "");
+        keyspaces.starting.clear();
+        clients.forEach(reception::giveUp);
+
+        assertThat(clients)
+                .extracting(each -> each.state)
+                .containsExactly("served", "not-running-here");
+    }
+
+    @Test
+    void reviewSkipsOtherKeyspacesOnlyWhileTheRulesStayTheSame() {
+        keyspaces.set(Address.NONE, running(1, "a"), running(2, "b"));
+        Client first = connect(1, "a");
+        Client second = connect(2, "b");
+        reception.review(_ -> false);
+
+        keyspaces.running.clear();
+        reception.review(id -> id == 1);
+        assertThat(List.of(first.state, second.state)).containsExactly("cut", "served");
+
+        keyspaces.set(Address.NONE, running(1, "a"), running(2, "other"));
+        reception.review(_ -> false);
+        assertThat(second.state).isEqualTo("cut");
     }
 
     @Test
@@ -110,7 +144,7 @@ class ReceptionTest {
 
         isLearner.set(false);
         assertThat(keyspaces.serves(1)).isTrue();
-        reception.review();
+        reception.review(_ -> true);
         assertThat(client.state).isEqualTo("served");
     }
 
@@ -211,7 +245,7 @@ class ReceptionTest {
                 case 3 -> keyspaces.running.remove(1L + random.nextInt(6));
                 case 4 -> open.stream().findAny().ifPresent(reception::giveUp);
                 case 5 -> {
-                    reception.review();
+                    reception.review(_ -> true);
                     open.removeIf(each -> each.state.equals("cut"));
                     open.forEach(this::checkRight);
                     served += (int) open.stream().filter(each -> each.replica != null).count();

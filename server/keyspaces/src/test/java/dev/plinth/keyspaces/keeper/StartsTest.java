@@ -32,6 +32,8 @@ class StartsTest {
         starts.ended(7);
         starts.ended(7);
         assertThat(looked).containsExactly(101L);
+        assertThat(LongStream.of(7, 8, 101, 102, 103).filter(starts::isPending))
+                .containsExactly(8L, 101L, 102L);
         assertThat(starts.admits(102, Demand.NOBODY, () -> isUnderWay)).isFalse();
         assertThat(starts.admits(101, Demand.NOBODY, () -> isUnderWay)).isTrue();
     }
