@@ -54,6 +54,11 @@ public final class CatalogStore implements Addition {
     /** See {@link #suspendRefusal}. It is not stored. */
     private boolean isRefusalSuspended;
 
+    /** The catalog for which {@link #awaitsUpgrade} holds its answer. */
+    private @Nullable Catalog examined;
+
+    private boolean awaitsUpgrade;
+
     /**
      * Creates an empty store. {@link #load} reads the rows.
      *
@@ -234,10 +239,18 @@ public final class CatalogStore implements Addition {
     }
 
     /** Whether older members are to be refused as soon as the cluster is known to have none. */
+    @SuppressWarnings("ReferenceEquality") // a catalog is replaced when it changes, and is large
     public synchronized boolean awaitsUpgrade() {
-        return content.policy().refusesOlderMembers()
-                ? isRefusalSuspended
-                : content.catalog().access().awaitsUpgrade();
+        if (content.policy().refusesOlderMembers()) {
+            return isRefusalSuspended;
+        }
+        // The keeper asks in each of its turns, and the answer takes a look at every keyspace.
+        Catalog catalog = content.catalog();
+        if (catalog != examined) {
+            examined = catalog;
+            awaitsUpgrade = catalog.access().awaitsUpgrade();
+        }
+        return awaitsUpgrade;
     }
 
     public synchronized boolean isLeaving(long memberId) {
