@@ -10,6 +10,7 @@ import dev.plinth.server.boot.engine.EngineOpener;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.clients.call.OtherStores;
 import dev.plinth.server.insight.InsightProvider;
 import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.config.ListenUrl;
@@ -51,6 +52,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     private final Runnable stopThreads;
     private final ReplicaFolders folders;
     private final WarningLimit warnings;
+    private final SharedWatchdog watchdog;
 
     /** The keyspaces whose files a replica has open, or that a method is changing. */
     private final Set<Long> inUse = ConcurrentHashMap.newKeySet();
@@ -86,6 +88,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                 member::forKeyspace),
                         threads::close);
         main.membership().onChange(replicas::mainChanged);
+        replicas.shareWatchdogWith(main, member.services().state().others());
         return replicas;
     }
 
@@ -112,6 +115,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         this.stopThreads = stopThreads;
         this.folders = new ReplicaFolders(main);
         this.warnings = new WarningLimit(main.clock(), main.log());
+        this.watchdog =
+                new SharedWatchdog(main.clock(), main.config().raft().requestTimeoutNanos());
         this.version = shared.version();
         if (main.config().cluster().forceNewCluster()) {
             try {
@@ -121,6 +126,12 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                         "cannot force new clusters for the keyspaces: " + e.getMessage(), e);
             }
         }
+    }
+
+    /** Lets the main store and the replicas learn from each other that the disk hangs. */
+    public void shareWatchdogWith(OpenedMember mainStore, OtherStores others) {
+        watchdog.watch(mainStore);
+        others.watchDiskWith(watchdog::complaint);
     }
 
     public Trash trash() {
@@ -316,7 +327,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                     : "this replica has no data, so it cannot go on without the other members");
         }
         shared.engines().join(engine, dir, parts);
-        return new RunningReplica(shared, keyspace, around, engine, life, parts);
+        return new RunningReplica(shared, watchdog, keyspace, around, engine, life, parts);
     }
 
     private boolean hasEntries(DataDir dir) throws IOException, StartException {

@@ -99,6 +99,7 @@ final class RunningReplica implements Replica {
      */
     RunningReplica(
             ReplicaSurroundings shared,
+            SharedWatchdog disk,
             Keyspace keyspace,
             Surroundings around,
             Engine engine,
@@ -128,7 +129,8 @@ final class RunningReplica implements Replica {
                         parts,
                         () -> life.end(End.Kind.REMOVED, "its group has removed it"));
         opened = wired.files();
-        watchdog = wired.watchdog();
+        disk.watch(opened);
+        watchdog = wired.watchdog().or(disk);
         Consensus consensus = opened.consensus();
         life.refuseRequestsWith(consensus::close);
         for (MemberExtension each : extensions) {

@@ -4,6 +4,8 @@ import com.google.protobuf.UnknownFieldSet;
 import dev.plinth.api.etcdserverpb.StatusResponse;
 import java.util.List;
 import java.util.function.IntSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The keyspaces beside a main store, so that its probes and its status can say what they leave out.
@@ -15,6 +17,7 @@ public final class OtherStores {
 
     private volatile IntSupplier count = () -> 0;
     private volatile IntSupplier troubled = () -> 0;
+    private volatile Supplier<@Nullable String> diskStall = () -> null;
 
     /** Sets what answers {@link #count} and {@link #troubled}. Neither may block. */
     public void countWith(IntSupplier all, IntSupplier inTrouble) {
@@ -30,6 +33,16 @@ public final class OtherStores {
     /** Those of them that refuse calls on this member. */
     public int troubled() {
         return troubled.getAsInt();
+    }
+
+    /** Sets what answers {@link #diskStall}. It may not block. */
+    public void watchDiskWith(Supplier<@Nullable String> complaint) {
+        diskStall = complaint;
+    }
+
+    /** Why their writes show that the member's disk hangs; null if they do not. */
+    public @Nullable String diskStall() {
+        return diskStall.get();
     }
 
     /** Adds the count to a status, unless it is 0. */

@@ -7,4 +7,12 @@ import org.jspecify.annotations.Nullable;
 public interface DiskWatchdog {
     /** Why the disk counts as stalled; null if it responds in time. */
     @Nullable String complaint();
+
+    /** Asks another watchdog if this one has no complaint. */
+    default DiskWatchdog or(DiskWatchdog other) {
+        return () -> {
+            String own = complaint();
+            return own != null ? own : other.complaint();
+        };
+    }
 }

@@ -97,7 +97,7 @@ public final class StatusEndpoints {
         this.state = state;
         this.member = state.member();
         this.metrics = metrics;
-        this.watchdog = watchdog;
+        this.watchdog = watchdog.or(state.others()::diskStall);
         this.health = new HealthMetrics(metrics);
     }
 

@@ -96,6 +96,14 @@ final class ClientPortHttpTest extends OpenClientPort {
     }
 
     @Test
+    void idleMainStoreReportsADiskThatHangsForItsKeyspaces() throws Exception {
+        around.context.state().others().watchDiskWith(() -> "the disk hangs");
+        assertThat(send("GET", "/livez/disk_stall", "").body()).contains("the disk hangs");
+        assertThat(send("GET", "/readyz", "").statusCode()).isEqualTo(503);
+        assertThat(send("GET", "/livez", "").statusCode()).isEqualTo(200);
+    }
+
+    @Test
     void livenessReportsAStalledDisk() throws Exception {
         assertThat(send("GET", "/livez/disk_stall", "").statusCode()).isEqualTo(200);
         diskComplaint = "the log's sync on /wal has been running for 8s";

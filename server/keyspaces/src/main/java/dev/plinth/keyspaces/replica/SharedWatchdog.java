@@ -1,0 +1,61 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.clients.status.DiskWatchdog;
+import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.walio.WriteAheadLog;
+import dev.plinth.walio.io.Clock;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Watches the logs of all stores of a member. They share a disk, and an idle store has no write of
+ * its own that would show that the disk hangs. Any thread.
+ */
+final class SharedWatchdog implements DiskWatchdog {
+    /** A report asks once for each keyspace, so each question must not look at all logs. */
+    private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    private final Clock clock;
+    private final long limitNanos;
+    private final Set<WriteAheadLog> logs = ConcurrentHashMap.newKeySet();
+
+    // Guarded by this.
+    private long lookedNanos;
+    private long longestNanos;
+
+    /**
+     * @param limitNanos how long a sync may take
+     */
+    SharedWatchdog(Clock clock, long limitNanos) {
+        this.clock = clock;
+        this.limitNanos = limitNanos;
+        this.lookedNanos = clock.monotonicNanos() - LOOK_NANOS;
+    }
+
+    /** Watches a store's log until the store is closed. */
+    void watch(OpenedMember store) {
+        WriteAheadLog log = store.wal();
+        if (log != null) {
+            logs.add(log);
+            store.parts().onClose("watch of the log", () -> logs.remove(log));
+        }
+    }
+
+    /** Tenants can read the text, so it does not name the store. */
+    @Override
+    public synchronized @Nullable String complaint() {
+        long now = clock.monotonicNanos();
+        if (now - lookedNanos >= LOOK_NANOS) {
+            lookedNanos = now;
+            longestNanos =
+                    logs.stream().mapToLong(WriteAheadLog::commitRunningNanos).max().orElse(0);
+        }
+        return longestNanos < limitNanos
+                ? null
+                : "this member's disk hangs: the sync of a log has been running for "
+                        + GoDuration.format(longestNanos);
+    }
+}
