@@ -28,7 +28,10 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
                         reading(
                                 new Command("list", "Lists the periods that can be restored")
                                         .arguments(ArgumentCount.exactly(0)),
-                                List.of(),
+                                List.of(
+                                        Flag.bool(
+                                                "sizes",
+                                                "list the space that each store takes instead, including deleted keyspaces")),
                                 new BackupSurvey(context.console())::list),
                         reading(
                                 BackupRestore.command(),

@@ -1,17 +1,22 @@
 package dev.plinth.tools.util;
 
+import com.google.gson.Gson;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.restore.ContentCheck;
 import dev.plinth.server.backup.restore.HistoryChoice.Extent;
 import dev.plinth.server.backup.restore.HistorySurvey;
 import dev.plinth.server.shared.observe.ByteSizes;
+import dev.plinth.server.shared.observe.SafeText;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.print.Table;
 import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 
 /** {@code backup list} and {@code backup verify}. */
@@ -31,9 +36,46 @@ record BackupSurvey(Console console) {
 
     private record Found(Extent extent, ContentCheck check, HistorySurvey survey) {}
 
+    private record Size(String store, long bytes) {}
+
     void list(BackupSource source, ParsedFlags flags) throws IOException, ToolFailure {
+        if (flags.isOn("sizes")) {
+            showSizes(source.archive(), flags);
+            return;
+        }
         var _ = show(source, flags, false);
         noteKeyspaces(source);
+    }
+
+    private void showSizes(Archive main, ParsedFlags flags) throws IOException, ToolFailure {
+        boolean isJson = isJson(flags);
+        if (flags.isGiven("history")) {
+            throw ToolFailure.arguments("--sizes covers all histories, so leave out --history");
+        }
+        List<Size> sizes = new ArrayList<>(List.of(new Size(Catalog.MAIN, main.storedBytes())));
+        for (String name : main.keyspaces()) {
+            sizes.add(new Size(SafeText.of(name), main.ofKeyspace(name).storedBytes()));
+        }
+        if (sizes.stream().allMatch(each -> each.bytes() == 0)) {
+            throw ToolFailure.error("there is no backup at this URL");
+        }
+        sizes.sort(Comparator.comparingLong(Size::bytes).reversed());
+        List<List<String>> rows =
+                sizes.stream()
+                        .map(each -> List.of(each.store(), ByteSizes.text(each.bytes())))
+                        .toList();
+        console.print(
+                isJson
+                        ? new Gson().toJson(sizes) + "\n"
+                        : Table.draw(List.of("store", "size"), rows));
+    }
+
+    private static boolean isJson(ParsedFlags flags) throws ToolFailure {
+        String format = flags.text("write-out");
+        if (!List.of("simple", "table", "json").contains(format)) {
+            throw new ToolFailure(ToolFailure.BAD_FEATURE, "unsupported output format");
+        }
+        return format.equals("json");
     }
 
     private void noteKeyspaces(BackupSource source) throws IOException {
@@ -74,10 +116,7 @@ record BackupSurvey(Console console) {
 
     private List<Found> show(BackupSource source, ParsedFlags flags, boolean reads)
             throws IOException, ToolFailure {
-        String format = flags.text("write-out");
-        if (!List.of("simple", "table", "json").contains(format)) {
-            throw new ToolFailure(ToolFailure.BAD_FEATURE, "unsupported output format");
-        }
+        boolean isJson = isJson(flags);
         List<Extent> extents = source.choice().named(flags.text("history"));
         List<Found> all = new ArrayList<>();
         for (Extent extent : extents) {
@@ -92,7 +131,7 @@ record BackupSurvey(Console console) {
                             HistorySurvey.of(source.archive(), extent.history(), check)));
         }
         source.endProgress();
-        console.print(format.equals("json") ? json(all) : table(all));
+        console.print(isJson ? json(all) : table(all));
         console.flush();
         for (Found each : all) {
             each.survey().problems().forEach(source::warn);

@@ -161,6 +161,19 @@ public final class Archive {
         return parts;
     }
 
+    /** The size of all copies and changes, including those that no history needs any more. */
+    public long storedBytes() throws IOException {
+        long bytes = 0;
+        for (String segment : segments()) {
+            bytes += parts(segment).stream().mapToLong(Part::bytes).sum();
+            Pieces all = pieces(segment, 0);
+            for (Piece piece = all.next(); piece != null; piece = all.next()) {
+                bytes += piece.bytes();
+            }
+        }
+        return bytes;
+    }
+
     /** The parts with an ID, from the first one up to the first that is missing. */
     public Copy.Run stored(String segment, String id) throws IOException {
         String folder = segment + Copy.PARTS_FOLDER;

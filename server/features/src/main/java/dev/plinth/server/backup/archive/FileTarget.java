@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -61,18 +62,42 @@ public final class FileTarget implements Target {
         }
     }
 
+    /** The size of a file system, and how much of it is free. */
+    record Space(long totalBytes, long freeBytes) {
+        static Space of(Path folder) {
+            return new Space(folder.toFile().getTotalSpace(), folder.toFile().getUsableSpace());
+        }
+    }
+
     private final Path root;
     private final Reserve reserve;
+    private final Function<Path, Space> space;
+
+    /** Null for the main store, which may use all the room. */
+    private final @Nullable FolderShare share;
+
     private volatile boolean isSwept;
 
     public FileTarget(Path root, Reserve reserve) {
+        this(root, reserve, Space::of);
+    }
+
+    FileTarget(Path root, Reserve reserve, Function<Path, Space> space) {
+        this(root, reserve, space, null);
+    }
+
+    private FileTarget(
+            Path root, Reserve reserve, Function<Path, Space> space, @Nullable FolderShare share) {
         this.root = root;
         this.reserve = reserve;
+        this.space = space;
+        this.share = share;
     }
 
     @Override
     public Target within(String folder) {
-        return new FileTarget(root.resolve(folder), reserve.forKeyspace());
+        Path inner = root.resolve(folder);
+        return new FileTarget(inner, reserve.forKeyspace(), space, new FolderShare(inner));
     }
 
     @Override
@@ -109,8 +134,10 @@ public final class FileTarget implements Target {
         Object device = Files.getAttribute(root, "unix:dev");
         for (Path own : reserve.folders()) {
             if (device.equals(Files.getAttribute(own, "unix:dev"))) {
-                long kept = Math.min(reserve.bytes(), root.toFile().getTotalSpace() / 4);
-                if (root.toFile().getUsableSpace() - length < kept) {
+                Space now = space.apply(root);
+                long kept = Math.min(reserve.bytes(), now.totalBytes() / 4);
+                long room = now.freeBytes() - length - kept;
+                if (room < 0) {
                     throw new IOException(
                             root
                                     + " is on the same file system as "
@@ -119,6 +146,10 @@ public final class FileTarget implements Target {
                                     + (kept >> 20)
                                     + " MiB there are kept for the member");
                 }
+                if (share != null) {
+                    share.charge(length, room);
+                }
+                return;
             }
         }
     }

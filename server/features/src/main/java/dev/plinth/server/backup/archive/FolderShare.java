@@ -1,0 +1,78 @@
+package dev.plinth.server.backup.archive;
+
+import java.io.IOException;
+import java.nio.file.FileVisitResult;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.attribute.BasicFileAttributes;
+
+/**
+ * Keeps one keyspace's backup from taking all the room that the backups on a member's own file
+ * system have. The more room is left, the larger a folder may be, so this needs no knowledge of the
+ * other folders, and the largest one stops first. Any thread.
+ */
+final class FolderShare {
+    /** One folder can take four fifths of the room. */
+    private static final int TIMES_THE_ROOM = 4;
+
+    private static final long UNKNOWN = -1;
+
+    private final Path folder;
+
+    /** It ignores deletions, so the folder is measured again before a refusal. Guarded by this. */
+    private long bytes = UNKNOWN;
+
+    FolderShare(Path folder) {
+        this.folder = folder;
+    }
+
+    /**
+     * Charges the folder for a new object.
+     *
+     * @param roomBytes what backups may still use once the object is stored
+     * @throws IOException if the folder has used up its share
+     */
+    synchronized void charge(int length, long roomBytes) throws IOException {
+        if (bytes == UNKNOWN || (bytes + length) / TIMES_THE_ROOM > roomBytes) {
+            bytes = measure();
+        }
+        if ((bytes + length) / TIMES_THE_ROOM > roomBytes) {
+            throw new IOException(
+                    folder
+                            + " takes "
+                            + (bytes >> 20)
+                            + " MiB of the member's own file system, and the remaining "
+                            + (roomBytes >> 20)
+                            + " MiB are kept for the other stores. Free some space there, or"
+                            + " give the backup a volume of its own");
+        }
+        bytes += length;
+    }
+
+    private long measure() throws IOException {
+        long[] sum = {0};
+        // The folder may be a link.
+        Files.walkFileTree(
+                folder.toRealPath(),
+                new SimpleFileVisitor<>() {
+                    @Override
+                    public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
+                        sum[0] += attributes.size();
+                        return FileVisitResult.CONTINUE;
+                    }
+
+                    @Override
+                    public FileVisitResult visitFileFailed(Path file, IOException error)
+                            throws IOException {
+                        if (error instanceof NoSuchFileException) {
+                            // It has just expired.
+                            return FileVisitResult.CONTINUE;
+                        }
+                        throw error;
+                    }
+                });
+        return sum[0];
+    }
+}
