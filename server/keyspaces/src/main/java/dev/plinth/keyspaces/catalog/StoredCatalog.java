@@ -33,11 +33,8 @@ public final class StoredCatalog {
 
     /**
      * The keyspaces that are not deleted, by name. During a restore, that is the one that serves.
-     *
-     * @param root the root bucket of the database
      */
-    public static List<Keyspace> live(Bucket root) throws IOException {
-        Catalog catalog = read(root);
+    public static List<Keyspace> live(Catalog catalog) {
         return catalog.keyspaces().stream()
                 .filter(each -> each.equals(catalog.byName(each.name())))
                 .sorted(Comparator.comparing(Keyspace::name))

@@ -226,6 +226,12 @@ final class ReplicaFolders {
         }
     }
 
+    /** Deletes one of the {@link #directories} and its log. */
+    void delete(Path data) throws IOException {
+        settle();
+        remove(data, name(data));
+    }
+
     /** Marks every replica, so that even one which starts much later is forced, and only once. */
     void markAllForced() throws IOException {
         settle();

@@ -147,8 +147,9 @@ public final class StoppedReplicas {
         folders.setAside(clusterId);
     }
 
-    public void delete(long clusterId) throws IOException {
-        folders.delete(clusterId);
+    /** Deletes one replica's files, without looking at the others. */
+    public void delete(Found replica) throws IOException {
+        folders.delete(replica.directory());
     }
 
     /** The folders only depend on a keyspace's name and cluster ID. */

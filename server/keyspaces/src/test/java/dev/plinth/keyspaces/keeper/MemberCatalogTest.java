@@ -70,7 +70,7 @@ class MemberCatalogTest {
                 new Change.Create("new", 12, Address.NONE, 0, 1, 0, 0));
         try (Database restored = database();
                 WriteTransaction change = restored.beginWrite()) {
-            assertThat(StoredCatalog.live(change.root()))
+            assertThat(StoredCatalog.live(StoredCatalog.read(change.root())))
                     .extracting(Keyspace::clusterId)
                     .containsExactly(12L, 10L);
             RestoredDatabase.setMembers(change, MEMBERS, 2);

@@ -1,5 +1,6 @@
 package dev.plinth.tools.backup;
 
+import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.mvcc.error.StoreCorruptedException;
@@ -11,6 +12,7 @@ import dev.plinth.server.backup.restore.Goal;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.HistoryChoice.Extent;
 import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.shared.observe.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.Clock;
@@ -19,9 +21,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The keyspaces in a continuous backup. The main store's catalog says which group of each name was
@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * @param target that of the main store
  * @param archives opens a folder of the target with the backup's keys
  * @param goal the newest state, or a time
- * @param end where the main store's backup ends; null if the operator has chosen an earlier state
+ * @param reached the restored state of the main store
+ * @param gapEndMillis see {@link #gapEndMillis(HistoryChoice, Goal, Moment)}
  */
 public record BackupKeyspaces(
         Disk disk,
@@ -39,7 +40,8 @@ public record BackupKeyspaces(
         Target target,
         Function<Target, Archive> archives,
         Goal goal,
-        @Nullable Moment end,
+        Moment reached,
+        long gapEndMillis,
         String fromFlags)
         implements KeyspaceSource {
     private static final String FOLDER = "keyspaces";
@@ -47,6 +49,26 @@ public record BackupKeyspaces(
     /** The same on each member that has restored the same entry. */
     public static String describe(Moment reached) {
         return reached + ", entry " + reached.index();
+    }
+
+    /**
+     * Until when the main store's backup lacks what followed the restored state. Whatever happened
+     * after that belongs to a state that the operator could have chosen.
+     */
+    public static long gapEndMillis(HistoryChoice main, Goal goal, Moment reached)
+            throws IOException {
+        if (!goal.equals(Goal.NEWEST)) {
+            return Long.MIN_VALUE;
+        }
+        long end = Long.MAX_VALUE;
+        for (Extent each : main.named("")) {
+            long start = HistoryChoice.start(each).millis();
+            if (each.first() != null && start > reached.millis()) {
+                // The keyspaces of a restored cluster may begin their histories first.
+                end = Math.min(end, start - Moment.SKEW_MILLIS);
+            }
+        }
+        return end;
     }
 
     @Override
@@ -57,15 +79,15 @@ public record BackupKeyspaces(
         String id = MemberIds.text(keyspace.clusterId());
         try {
             HistoryChoice choice = new HistoryChoice(archive);
+            Extent newest = choice.named("").getLast();
             choice.keepKeyspace(id);
             long highest = choice.highestRevision();
-            Extent newest = choice.named("").getLast();
             choice.keepGroup(id);
             choice.allowIdleEnd();
             Extent chosen = choice.choose("", goal, observer::warn);
-            if (!newest.cluster().equals(id) && beginsAfterEnd(newest)) {
+            if (!newest.cluster().equals(id) && beginsAfterState(newest) && isInGap(newest)) {
                 observer.warn(
-                        "it was restored after the main store's backup ends, and this takes the content"
+                        "it was restored or created again after the main store's backup ends, and this takes the content"
                                 + " from before that. Once the cluster runs, plinth ctl keyspace restore"
                                 + " with --history "
                                 + newest.name()
@@ -77,8 +99,13 @@ public record BackupKeyspaces(
         }
     }
 
-    private boolean beginsAfterEnd(Extent extent) throws IOException {
-        return end != null && HistoryChoice.start(extent).millis() >= end.millis();
+    /** The stores may have had different leaders, whose clocks differ a little. */
+    private boolean beginsAfterState(Extent extent) throws IOException {
+        return HistoryChoice.start(extent).millis() >= reached.millis() - Moment.SKEW_MILLIS;
+    }
+
+    private boolean isInGap(Extent extent) throws IOException {
+        return HistoryChoice.start(extent).millis() < gapEndMillis;
     }
 
     /** Only what was read without a failure of the target is the same on all members. */
@@ -89,32 +116,50 @@ public record BackupKeyspaces(
     }
 
     @Override
-    public List<String> later(Set<String> known) throws IOException {
-        List<String> later = new ArrayList<>();
-        if (end == null) {
-            return later;
-        }
-        for (String name : target.within(FOLDER).folders()) {
-            if (!known.contains(name) && wasCreatedLater(name)) {
-                later.add(name);
+    public Later later(Catalog restored) throws IOException {
+        List<String> lost = new ArrayList<>();
+        List<String> excluded = new ArrayList<>();
+        for (String name : names()) {
+            if (restored.byName(name) != null) {
+                continue;
+            }
+            WatchedTarget folder = new WatchedTarget(target.within(FOLDER + "/" + name));
+            try {
+                Extent newest = new HistoryChoice(archives.apply(folder)).named("").getLast();
+                if (isLater(newest, restored)) {
+                    (isInGap(newest) ? lost : excluded).add(name);
+                }
+            } catch (IOException _) {
+                // The remains of a deleted keyspace must not stop the restore.
+                warnOfFailure(name, folder);
             }
         }
-        return later;
+        return new Later(lost, excluded);
+    }
+
+    /** Tells a keyspace that was created or undeleted later from one that was deleted earlier. */
+    private boolean isLater(Extent newest, Catalog restored) throws IOException {
+        boolean isListedAsDeleted =
+                !newest.cluster().isEmpty()
+                        && restored.byClusterId(MemberIds.parse(newest.cluster())) != null;
+        return newest.last().millis() > reached.millis() + Moment.SKEW_MILLIS
+                || (!isListedAsDeleted && beginsAfterState(newest));
+    }
+
+    private void warnOfFailure(String name, WatchedTarget folder) {
+        try {
+            folder.requireNoFailure();
+        } catch (IOException e) {
+            console.error(
+                    SafeText.of(
+                            "Warning: cannot tell whether keyspace %s was deleted before the restored state, or created after it: %s"
+                                    .formatted(name, Failures.text(e))));
+        }
     }
 
     @Override
-    public boolean hasAny() throws IOException {
-        return !target.within(FOLDER).folders().isEmpty();
-    }
-
-    private boolean wasCreatedLater(String name) {
-        try {
-            Archive archive = archives.apply(target.within(FOLDER + "/" + name));
-            return beginsAfterEnd(new HistoryChoice(archive).named("").getLast());
-        } catch (IOException _) {
-            // The remains of a deleted keyspace must not stop the restore.
-            return false;
-        }
+    public List<String> names() throws IOException {
+        return target.within(FOLDER).folders();
     }
 
     private final class Chosen implements Part {
@@ -152,14 +197,14 @@ public record BackupKeyspaces(
         public State writeTo(Path database) throws IOException, LackingException {
             try (DatabaseBuilder builder =
                     new DatabaseBuilder(disk, database, StoppedReplicas.DATABASE)) {
-                Moment reached;
+                Moment state;
                 try {
-                    reached = new Replay(archive, extent.history(), goal, builder, observer).run();
+                    state = new Replay(archive, extent.history(), goal, builder, observer).run();
                 } catch (IOException e) {
                     throw lacking(folder, e);
                 }
-                builder.finish(reached);
-                return new State(describe(reached), reached.revision(), highestRevision);
+                builder.finish(state);
+                return new State(describe(state), state.revision(), highestRevision);
             } catch (StoreCorruptedException e) {
                 throw lacking(folder, e);
             }

@@ -1,10 +1,10 @@
 package dev.plinth.tools.backup;
 
+import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Set;
 
 /** Where a restore of the whole cluster finds the keyspaces. Any thread. */
 public interface KeyspaceSource {
@@ -14,11 +14,6 @@ public interface KeyspaceSource {
                 @Override
                 public Part find(Keyspace keyspace) throws LackingException {
                     throw new LackingException("the snapshot has only the main store");
-                }
-
-                @Override
-                public List<String> later(Set<String> known) {
-                    return List.of();
                 }
 
                 @Override
@@ -55,6 +50,14 @@ public interface KeyspaceSource {
         }
     }
 
+    /**
+     * The names of the keyspaces that are newer than the restored state.
+     *
+     * @param lost those whose creation the main store's backup has missed
+     * @param excluded those that belong to a later moment or history than the chosen one
+     */
+    record Later(List<String> lost, List<String> excluded) {}
+
     /** What the source has of one keyspace. */
     interface Part {
         /** Stays the same as long as {@link #writeTo} gives the same state. */
@@ -71,12 +74,14 @@ public interface KeyspaceSource {
      */
     Part find(Keyspace keyspace) throws IOException, LackingException;
 
-    /** The names of the keyspaces that were created after the main store's state was stored. */
-    List<String> later(Set<String> known) throws IOException;
+    /** Looks for keyspaces that are newer than the restored catalog. */
+    default Later later(Catalog restored) throws IOException {
+        return new Later(List.of(), List.of());
+    }
 
-    /** Whether it has keyspaces of any time, which the restored state need not know. */
-    default boolean hasAny() throws IOException {
-        return false;
+    /** The names of its keyspaces of any time, which the restored state need not know. */
+    default List<String> names() throws IOException {
+        return List.of();
     }
 
     /** What to give {@code --from} of {@code ctl keyspace restore}, with further flags. */

@@ -1,5 +1,6 @@
 package dev.plinth.tools.backup;
 
+import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.StoredCatalog;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
@@ -7,13 +8,18 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
-/** Says which keyspaces a snapshot of the main store names, but does not contain. */
+/** Says which keyspaces a snapshot or a restore lacks. */
 public final class LeftOut {
     private static final int NAMES_MAX = 10;
 
@@ -25,12 +31,21 @@ public final class LeftOut {
      * @param remedy a sentence that says how to get them
      */
     public static void warn(Console console, Disk disk, Path snapshot, String remedy) {
+        Catalog catalog = catalogOf(disk, snapshot);
+        if (catalog != null) {
+            warn(console, StoredCatalog.live(catalog), remedy);
+        }
+    }
+
+    /** The catalog in a snapshot; null if the file cannot be read. */
+    public static @Nullable Catalog catalogOf(Disk disk, Path snapshot) {
         try (Database database =
                         Database.open(disk, snapshot, StoppedReplicas.DATABASE.withReadOnly(true));
                 ReadTransaction read = database.beginRead()) {
-            warn(console, StoredCatalog.live(read.root()), remedy);
+            return StoredCatalog.read(read.root());
         } catch (IOException | DatabaseException _) {
             // Checking the file is the job of snapshot status and restore.
+            return null;
         }
     }
 
@@ -43,6 +58,59 @@ public final class LeftOut {
                             + ". "
                             + remedy);
         }
+    }
+
+    /** The lines that name the keyspaces which are newer than a restored state. */
+    public static List<String> lines(KeyspaceSource.Later later) {
+        List<String> lines = new ArrayList<>();
+        for (String name : later.lost()) {
+            lines.add(
+                    "cannot restore keyspace %s: it was created after the main store's backup ends, or undeleted then, so its settings are lost"
+                            .formatted(SafeText.of(name)));
+        }
+        if (!later.excluded().isEmpty()) {
+            lines.add(
+                    "Note: these keyspaces are newer than the state that you have chosen, so it leaves them out: "
+                            + later.excluded().stream()
+                                    .map(SafeText::of)
+                                    .collect(Collectors.joining(", "))
+                            + ". Their backups stay, and plinth ctl keyspace create --from reads them");
+        }
+        return lines;
+    }
+
+    /**
+     * Fails with the names and the remedies, unless a restore has all keyspaces.
+     *
+     * @param missing those that the restored state lists
+     * @param lost those that it does not list
+     */
+    public static void requireNone(List<String> missing, List<String> lost, String fromFlags)
+            throws ToolFailure {
+        if (missing.isEmpty() && lost.isEmpty()) {
+            return;
+        }
+        StringBuilder text =
+                new StringBuilder("could not restore these keyspaces: ")
+                        .append(
+                                Stream.concat(missing.stream(), lost.stream())
+                                        .sorted()
+                                        .map(SafeText::of)
+                                        .collect(Collectors.joining(", ")))
+                        .append(
+                                "\nThe member can start without them. The lines above give the reasons.");
+        if (!missing.isEmpty()) {
+            text.append("\nOnce the cluster runs, delete each, or restore what is left of it:")
+                    .append("\n  plinth ctl keyspace restore NAME --from ")
+                    .append(fromFlags);
+        }
+        if (!lost.isEmpty()) {
+            text.append(
+                            "\nOnce the cluster runs, create each whose settings are lost, with its port, names and quota:")
+                    .append("\n  plinth ctl keyspace create NAME --from ")
+                    .append(fromFlags);
+        }
+        throw ToolFailure.error(text.toString());
     }
 
     /** Such as {@code keyspaces blog, shop and 5 more}. */

@@ -2,11 +2,16 @@ package dev.plinth.tools.backup;
 
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.StoredCatalog;
 import dev.plinth.server.shared.observe.SafeText;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Says whom the stores of a restored cluster admit. A restore cannot compare that with the cluster
@@ -18,17 +23,66 @@ public final class RestoredAccess {
 
     private RestoredAccess() {}
 
-    /** The lines to print. There are none if nothing shows that the cluster has had keyspaces. */
-    public static List<String> of(Catalog catalog, KeyspaceSource source) throws IOException {
-        if (catalog.equals(Catalog.EMPTY)) {
-            return source.hasAny()
-                    ? List.of(
-                            "Warning: this state knows no keyspaces, although the backup has some. The main"
-                                    + " store will admit every client, including their tenants. To prevent"
-                                    + " that, run plinth ctl keyspace update main --client-name NAMES --admit"
-                                    + " listed before clients can reach it")
-                    : List.of();
+    /**
+     * The lines to print. There are none if nothing shows that the cluster has had keyspaces.
+     *
+     * @param data the restored data directory
+     */
+    public static List<String> of(Catalog catalog, KeyspaceSource source, Path data)
+            throws IOException {
+        if (!catalog.equals(Catalog.EMPTY)) {
+            return of(catalog);
         }
+        List<String> stored = source.names();
+        return stored.isEmpty() ? ofMovedDirectory(data) : beforeKeyspaces("the backup", stored);
+    }
+
+    /** The warning for a state without keyspaces, if a place shows that there have been some. */
+    public static List<String> beforeKeyspaces(String place, List<String> names) {
+        return names.isEmpty()
+                ? List.of()
+                : List.of(
+                        "Warning: this state knows no keyspaces, although "
+                                + place
+                                + " has "
+                                + LeftOut.names(names)
+                                + ". The main store will admit every client, including their tenants."
+                                + " To prevent that, run plinth ctl keyspace update main --client-name"
+                                + " NAMES --admit listed before clients can reach it");
+    }
+
+    /** Operators move the old data directory aside, usually by adding a suffix to its name. */
+    private static List<String> ofMovedDirectory(Path data) {
+        Path absolute = data.toAbsolutePath().normalize();
+        String own = String.valueOf(absolute.getFileName());
+        for (String sibling : namesIn(absolute.resolveSibling(""))) {
+            if (!sibling.startsWith(own) || sibling.equals(own)) {
+                continue;
+            }
+            Path moved = absolute.resolveSibling(sibling);
+            List<String> names =
+                    namesIn(moved.resolve("keyspaces")).stream()
+                            .filter(name -> name.indexOf('.') > 0)
+                            .map(name -> name.substring(0, name.indexOf('.')))
+                            .distinct()
+                            .toList();
+            if (!names.isEmpty()) {
+                return beforeKeyspaces(SafeText.of(moved.toString()), names);
+            }
+        }
+        return List.of();
+    }
+
+    /** In order. A folder that cannot be read has none. */
+    private static List<String> namesIn(Path folder) {
+        try (Stream<Path> files = Files.list(folder)) {
+            return files.map(file -> String.valueOf(file.getFileName())).sorted().toList();
+        } catch (IOException | UncheckedIOException _) {
+            return List.of();
+        }
+    }
+
+    private static List<String> of(Catalog catalog) {
         List<String> lines = new ArrayList<>();
         lines.add(
                 "Clients get the access that they had in the restored state, even if you have shut"
@@ -38,15 +92,11 @@ public final class RestoredAccess {
                         + (catalog.access().guardsMain()
                                 ? only(catalog.main().clientNames())
                                 : STRANGERS));
-        List<Keyspace> live =
-                catalog.keyspaces().stream()
-                        .filter(each -> each.equals(catalog.byName(each.name())))
-                        .toList();
+        List<Keyspace> live = StoredCatalog.live(catalog);
         List<String> open =
                 live.stream()
                         .filter(each -> each.address().clientNames().isEmpty())
                         .map(Keyspace::name)
-                        .sorted()
                         .toList();
         if (!open.isEmpty()) {
             lines.add("  " + STRANGERS + " can reach " + LeftOut.names(open));

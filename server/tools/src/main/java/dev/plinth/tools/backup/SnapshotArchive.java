@@ -7,8 +7,9 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.zip.Deflater;
@@ -35,9 +36,18 @@ public final class SnapshotArchive implements AutoCloseable {
     public record Saved(String name, long clusterId, ZipEntry entry) {}
 
     private final ZipFile zip;
+    private final Map<String, Saved> keyspaces = new LinkedHashMap<>();
 
     private SnapshotArchive(ZipFile zip) {
         this.zip = zip;
+        for (ZipEntry entry : zip.stream().toList()) {
+            Matcher parts = KEYSPACE.matcher(entry.getName());
+            if (parts.matches()) {
+                keyspaces.putIfAbsent(
+                        parts.group(1),
+                        new Saved(parts.group(1), MemberIds.parse(parts.group(2)), entry));
+            }
+        }
     }
 
     /** Begins an archive. It is not compressed, so that the members hold each snapshot briefly. */
@@ -87,19 +97,12 @@ public final class SnapshotArchive implements AutoCloseable {
     }
 
     public List<Saved> keyspaces() {
-        List<Saved> saved = new ArrayList<>();
-        for (ZipEntry entry : zip.stream().toList()) {
-            Matcher parts = KEYSPACE.matcher(entry.getName());
-            if (parts.matches()) {
-                saved.add(new Saved(parts.group(1), MemberIds.parse(parts.group(2)), entry));
-            }
-        }
-        return saved;
+        return List.copyOf(keyspaces.values());
     }
 
     /** Null if the archive has no keyspace of this name. */
     public @Nullable Saved keyspace(String name) {
-        return keyspaces().stream().filter(each -> each.name().equals(name)).findAny().orElse(null);
+        return keyspaces.get(name);
     }
 
     @Override

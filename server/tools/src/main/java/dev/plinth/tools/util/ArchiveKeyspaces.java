@@ -8,8 +8,6 @@ import dev.plinth.tools.cli.ToolFailure;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
-import java.util.Set;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipException;
 
@@ -60,11 +58,5 @@ record ArchiveKeyspaces(SnapshotArchive archive, String fromFlags) implements Ke
                 }
             }
         };
-    }
-
-    /** The list of keyspaces is read before the main store is saved, so there are none. */
-    @Override
-    public List<String> later(Set<String> known) {
-        return List.of();
     }
 }

@@ -1,5 +1,6 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
@@ -14,6 +15,7 @@ import dev.plinth.tools.backup.BackupKeyspaces;
 import dev.plinth.tools.backup.DatabaseBuilder;
 import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.LeftOut;
+import dev.plinth.tools.backup.RestoredAccess;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
@@ -51,7 +53,7 @@ record BackupRestore(UtilContext context) {
             new SnapshotRestore(context)
                     .restore(
                             flags,
-                            flags.text("from"),
+                            source.shownUrl(),
                             database -> writeMain(source, flags, database));
             return;
         }
@@ -70,6 +72,10 @@ record BackupRestore(UtilContext context) {
                 context.disk(),
                 output,
                 "Without --output, this command restores all stores; --from URL/keyspaces/NAME gives the file of one");
+        if (Catalog.EMPTY.equals(LeftOut.catalogOf(context.disk(), output))) {
+            RestoredAccess.beforeKeyspaces("the backup", source.archive().keyspaces())
+                    .forEach(context.console()::error);
+        }
     }
 
     private SnapshotRestore.Written writeMain(BackupSource source, ParsedFlags flags, Path database)

@@ -174,7 +174,7 @@ final class BackupSource implements Replay.Observer {
     }
 
     /** The keyspaces that belong to a state of the main store. A revision stands for its time. */
-    KeyspaceSource keyspaces(Disk disk, Moment reached) throws ToolFailure {
+    KeyspaceSource keyspaces(Disk disk, Moment reached) throws IOException, ToolFailure {
         Goal wanted = goal().revision() == Goal.ANY ? goal() : new Goal(Goal.ANY, reached.millis());
         String keyFile = flags.text("key-file");
         return new BackupKeyspaces(
@@ -184,11 +184,16 @@ final class BackupSource implements Replay.Observer {
                 target,
                 archives,
                 wanted,
-                isNewest() ? reached : null,
-                // The rest of an S3 URL may have secrets.
-                flags.text("from").replaceFirst("(?s)\\?.*", "?...")
+                reached,
+                BackupKeyspaces.gapEndMillis(choice(), goal(), reached),
+                shownUrl()
                         + (keyFile.isEmpty() ? "" : " --key-file " + keyFile)
                         + " [--to-revision REVISION] [--history HISTORY]");
+    }
+
+    /** {@code --from} for messages. The rest of an S3 URL may have secrets. */
+    String shownUrl() {
+        return flags.text("from").replaceFirst("(?s)\\?.*", "?...");
     }
 
     /** A time such as "5m ago" must not move between two stores. */

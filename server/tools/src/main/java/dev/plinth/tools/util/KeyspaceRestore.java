@@ -23,7 +23,9 @@ import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -47,6 +49,8 @@ import org.jspecify.annotations.Nullable;
 final class KeyspaceRestore {
     /** To restore a small keyspace is mostly to wait for the target and for syncs. */
     private static final int THREADS = 4;
+
+    private static final long NO_ID = 0;
 
     /**
      * What all members must restore in the same way.
@@ -78,6 +82,9 @@ final class KeyspaceRestore {
     private final StoppedReplicas replicas;
     private final Path scratch;
 
+    /** The replicas of earlier attempts, by name. It does not change once the threads run. */
+    private final Map<String, List<StoppedReplicas.Found>> earlier = new HashMap<>();
+
     /**
      * @param scratch a folder in the data directory, which an interrupted restore leaves in place
      */
@@ -108,30 +115,18 @@ final class KeyspaceRestore {
             context.console()
                     .error("skipping keyspace " + name + "; it will not run until you restore it");
         }
+        List<Keyspace> chosen =
+                all.stream().filter(each -> !skipped.contains(each.name())).toList();
+        noteEarlier(chosen);
         SortedMap<Long, Long> successors = new TreeMap<>();
         List<String> missing = new ArrayList<>();
         State worst = plan.main();
-        for (Outcome outcome :
-                restoreAll(all.stream().filter(each -> !skipped.contains(each.name())).toList())) {
+        for (Outcome outcome : restoreAll(chosen)) {
             if (outcome.lack() == null) {
                 successors.put(outcome.keyspace().clusterId(), outcome.clusterId());
                 worst = worst.worse(outcome.state());
             } else {
                 missing.add(outcome.keyspace().name());
-            }
-        }
-        for (String name : source.later(known)) {
-            missing.add(SafeText.of(name));
-            context.console()
-                    .error(
-                            "cannot restore keyspace %s: it was created after the main store's backup ends, so its settings are lost. Use plinth ctl keyspace create with --from for it"
-                                    .formatted(SafeText.of(name)));
-        }
-        Set<Long> wanted = Set.copyOf(successors.values());
-        for (StoppedReplicas.Found found : replicas.list()) {
-            // An earlier attempt has made it for another moment.
-            if (!wanted.contains(found.clusterId())) {
-                replicas.delete(found.clusterId());
             }
         }
         long plainId = plan.cluster().clusterId();
@@ -140,6 +135,28 @@ final class KeyspaceRestore {
                 successors.isEmpty() ? plainId : Lineage.next(plainId, plan.text() + successors),
                 missing.stream().sorted().toList(),
                 worst);
+    }
+
+    /** Finds the replicas of earlier attempts, and frees the space of those that are not chosen. */
+    private void noteEarlier(List<Keyspace> chosen) throws IOException {
+        chosen.forEach(each -> earlier.put(each.name(), new ArrayList<>()));
+        for (StoppedReplicas.Found found : replicas.list()) {
+            List<StoppedReplicas.Found> ofName = earlier.get(found.name());
+            if (ofName == null) {
+                replicas.delete(found);
+            } else {
+                ofName.add(found);
+            }
+        }
+    }
+
+    /** Deletes what earlier attempts have made of a keyspace, apart from one cluster ID. */
+    private void deleteEarlier(Keyspace keyspace, long keptId) throws IOException {
+        for (StoppedReplicas.Found found : earlier.getOrDefault(keyspace.name(), List.of())) {
+            if (found.clusterId() != keptId) {
+                replicas.delete(found);
+            }
+        }
     }
 
     private List<Outcome> restoreAll(List<Keyspace> keyspaces) throws IOException, ToolFailure {
@@ -189,11 +206,12 @@ final class KeyspaceRestore {
         try {
             try {
                 return restore(keyspace, source.find(keyspace), database);
+            } catch (LackingException e) {
+                deleteEarlier(keyspace, NO_ID);
+                return new Outcome(keyspace, NO_ID, State.of(""), String.valueOf(e.getMessage()));
             } finally {
                 Files.deleteIfExists(database);
             }
-        } catch (LackingException e) {
-            return new Outcome(keyspace, 0, State.of(""), String.valueOf(e.getMessage()));
         } catch (IOException | DatabaseException e) {
             throw ToolFailure.error(
                     "the restore has stopped at keyspace %s: %s. Repeat the command to go on. To do without this keyspace, give all members --skip-keyspace %s"
@@ -209,10 +227,14 @@ final class KeyspaceRestore {
         String name = keyspace.name();
         long memberId = plan.cluster().memberId();
         Path note = scratch.resolve(name + ".note");
-        State noted = noted(note, part.key());
+        String key = part.key() + " " + plan.version();
+        State noted = noted(note, key);
         if (noted != null && replicas.has(name, successor(keyspace, noted), memberId)) {
+            deleteEarlier(keyspace, successor(keyspace, noted));
             return new Outcome(keyspace, successor(keyspace, noted), noted, null);
         }
+        // First, because the disk may not have room for both.
+        deleteEarlier(keyspace, NO_ID);
         Files.deleteIfExists(database);
         State state = part.writeTo(database);
         if (plan.bump() > 0) {
@@ -220,13 +242,8 @@ final class KeyspaceRestore {
         }
         Files.write(
                 note,
-                List.of(
-                        part.key(),
-                        state.text(),
-                        state.revision() + " " + state.seenRevision(),
-                        "end"));
+                List.of(key, state.text(), state.revision() + " " + state.seenRevision(), "end"));
         long clusterId = successor(keyspace, state);
-        replicas.delete(clusterId);
         ClusterView members = plan.cluster().members();
         replicas.create(
                 name,

@@ -185,6 +185,7 @@ record SnapshotRestore(UtilContext context) {
         DataDir dir = new DataDir(context.disk(), data, walDir, context.log());
         Object[] places = places(flags, from);
         Written main;
+        Listed listed;
         KeyspaceRestore.Result result;
         try (RestoreFolders folders = new RestoreFolders(context.disk(), dir)) {
             context.log().info("restoring snapshot", places);
@@ -195,7 +196,7 @@ record SnapshotRestore(UtilContext context) {
                             context.disk(),
                             dir.database(),
                             Options.etcd().withLockWait(context.lockWait(flags)))) {
-                Listed listed = list(database, compat, main);
+                listed = list(database, compat, main, data);
                 result =
                         new KeyspaceRestore(
                                         context,
@@ -217,40 +218,53 @@ record SnapshotRestore(UtilContext context) {
             folders.keep();
         }
         context.log().info("restored snapshot", places);
+        // These come last, so that the lines of a thousand keyspaces do not hide them.
+        listed.access().forEach(context.console()::error);
+        LeftOut.lines(listed.later()).forEach(context.console()::error);
         warnOfSmallBump(result.worst(), bump);
-        conclude(result, main.keyspaces());
+        conclude(result, listed);
     }
 
     /**
      * The keyspaces to restore.
      *
      * @param version that with which their groups begin
+     * @param access says whom the restored stores admit
      */
-    private record Listed(List<Keyspace> keyspaces, KeyspaceSource source, CompatVersion version) {}
+    private record Listed(
+            List<Keyspace> keyspaces,
+            KeyspaceSource source,
+            CompatVersion version,
+            KeyspaceSource.Later later,
+            List<String> access) {}
 
-    private Listed list(Database database, CompatVersion compat, Written main) throws IOException {
+    private Listed list(Database database, CompatVersion compat, Written main, Path data)
+            throws IOException {
+        Catalog catalog;
+        CompatVersion version;
         try (WriteTransaction change = database.beginWrite()) {
-            List<Keyspace> listed = StoredCatalog.live(change.root());
             RestoredDatabase.lowerVersion(change, compat);
-            CompatVersion version =
+            version =
                     Objects.requireNonNullElse(
                             CompatVersion.ofCluster(RestoredDatabase.clusterVersion(change)),
                             compat);
-            Catalog catalog = StoredCatalog.read(change.root());
+            catalog = StoredCatalog.read(change.root());
             change.commit();
-            KeyspaceSource source = main.keyspaces();
-            RestoredAccess.of(catalog, source == null ? KeyspaceSource.NONE : source)
-                    .forEach(context.console()::error);
-            if (source == null) {
-                LeftOut.warn(
-                        context.console(),
-                        listed,
-                        "They do not run until you bring each back with plinth ctl keyspace restore. A backup, or the file of snapshot save --all-stores, restores all at once");
-            }
-            return source == null
-                    ? new Listed(List.of(), KeyspaceSource.NONE, version)
-                    : new Listed(listed, source, version);
         }
+        List<Keyspace> live = StoredCatalog.live(catalog);
+        if (main.keyspaces() == null) {
+            LeftOut.warn(
+                    context.console(),
+                    live,
+                    "They do not run until you bring each back with plinth ctl keyspace restore. A backup, or the file of snapshot save --all-stores, restores all at once");
+        }
+        KeyspaceSource source = Objects.requireNonNullElse(main.keyspaces(), KeyspaceSource.NONE);
+        return new Listed(
+                main.keyspaces() == null ? List.of() : live,
+                source,
+                version,
+                source.later(catalog),
+                RestoredAccess.of(catalog, source, data));
     }
 
     private void writeMain(
@@ -322,8 +336,7 @@ record SnapshotRestore(UtilContext context) {
         }
     }
 
-    private void conclude(KeyspaceRestore.Result result, @Nullable KeyspaceSource source)
-            throws ToolFailure {
+    private void conclude(KeyspaceRestore.Result result, Listed listed) throws ToolFailure {
         int count = result.successors().size();
         if (count > 0) {
             context.console()
@@ -333,15 +346,7 @@ record SnapshotRestore(UtilContext context) {
                                             count + (count == 1 ? " keyspace" : " keyspaces"),
                                             MemberIds.text(result.clusterId())));
         }
-        if (source != null && !result.missing().isEmpty()) {
-            throw ToolFailure.error(
-                    """
-                    could not restore these keyspaces: %s
-                    The member can start without them. The lines above give the reasons. Once the cluster runs, delete each, or restore what is left of it:
-                      plinth ctl keyspace restore NAME --from %s\
-                    """
-                            .formatted(String.join(", ", result.missing()), source.fromFlags()));
-        }
+        LeftOut.requireNone(result.missing(), listed.later().lost(), listed.source().fromFlags());
     }
 
     /** The paths for the log, as the user wrote them. */

@@ -6,34 +6,39 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import java.io.IOException;
-import java.lang.reflect.Proxy;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class RestoredAccessTest {
+    @TempDir private Path folder = Path.of("");
+
     private static Keyspace keyspace(String name, int id, String... clients) {
         Address address = new Address(id, List.of(), List.of(clients));
         return new Keyspace(name, id, Keyspace.State.ACTIVE, address, 0, 1, Map.of(), 0);
     }
 
-    private static String text(Catalog catalog) throws IOException {
-        return String.join("\n", RestoredAccess.of(catalog, KeyspaceSource.NONE));
+    private String text(Catalog catalog) throws IOException {
+        return String.join(
+                "\n", RestoredAccess.of(catalog, KeyspaceSource.NONE, folder.resolve("etcd")));
     }
 
     @Test
-    void stateWithoutKeyspacesIsOnlyMentionedIfTheBackupHasSome() throws IOException {
+    void stateWithoutKeyspacesIsOnlyMentionedIfTheOldDirectoryHasSome() throws IOException {
+        Files.createDirectories(folder.resolve("other/keyspaces/blog.1f"));
+        Files.createDirectories(folder.resolve("etcd.first/keyspaces/.trash"));
+        Files.createFile(folder.resolve("etcd.db"));
         assertThat(text(Catalog.EMPTY)).isEmpty();
-        KeyspaceSource withKeyspaces =
-                (KeyspaceSource)
-                        Proxy.newProxyInstance(
-                                KeyspaceSource.class.getClassLoader(),
-                                new Class<?>[] {KeyspaceSource.class},
-                                (_, _, _) -> true);
-        assertThat(RestoredAccess.of(Catalog.EMPTY, withKeyspaces))
-                .singleElement()
-                .asString()
-                .contains("will admit every client, including their tenants");
+
+        Files.createDirectories(folder.resolve("etcd.old/keyspaces/shop.2e"));
+        Files.createDirectories(folder.resolve("etcd.old/keyspaces/shop.2e.aside"));
+        assertThat(text(Catalog.EMPTY))
+                .contains(
+                        "etcd.old has keyspace shop.",
+                        "will admit every client, including their tenants");
     }
 
     @Test

@@ -56,6 +56,10 @@ public final class HistoryChoice {
 
     private final Catalog catalog;
     private final List<Extent> all = new ArrayList<>();
+
+    /** Histories in a keyspace's folder that do not say whose they are. */
+    private List<Extent> unlabelled = List.of();
+
     private boolean isOfKeyspace;
     private boolean mayBeIdle;
 
@@ -107,6 +111,7 @@ public final class HistoryChoice {
                             + lines(all));
         }
         if (!own.isEmpty()) {
+            unlabelled = all.stream().filter(each -> each.cluster().isEmpty()).toList();
             all.retainAll(own);
         }
     }
@@ -170,7 +175,27 @@ public final class HistoryChoice {
         if (offered.stream().allMatch(each -> each.first() == null)) {
             throw new IOException("the backup has no complete copy yet");
         }
-        return goal.equals(Goal.NEWEST) ? newest(offered, warnings) : past(offered, goal, warnings);
+        Extent chosen =
+                goal.equals(Goal.NEWEST)
+                        ? newest(offered, warnings)
+                        : past(offered, goal, warnings);
+        if (!chosen.has(goal)) {
+            requireNoUnlabelledAfter(chosen);
+        }
+        return chosen;
+    }
+
+    /** Each segment of a keyspace has had a label, so one without it may continue the history. */
+    private void requireNoUnlabelledAfter(Extent chosen) throws IOException {
+        for (Extent other : unlabelled) {
+            if (other.last().millis() > chosen.last().millis()) {
+                throw new IOException(
+                        Label.name(other.history().last().name())
+                                + " is missing or damaged, and its folder has later changes."
+                                + " Choose a history with --history:"
+                                + lines(List.of(chosen, other)));
+            }
+        }
     }
 
     private Extent newest(List<Extent> offered, Consumer<String> warnings) throws IOException {

@@ -39,6 +39,10 @@ final class ReadAhead {
         try {
             return started.remove().get();
         } catch (ExecutionException e) {
+            if (e.getCause() instanceof Error error) {
+                // A lack of memory must not pass for a damaged backup.
+                throw error;
+            }
             throw e.getCause() instanceof IOException failure ? failure : new IOException(e);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
