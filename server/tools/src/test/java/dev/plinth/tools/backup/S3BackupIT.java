@@ -5,30 +5,23 @@ import static dev.plinth.tools.backup.BackupRuns.await;
 import static dev.plinth.tools.backup.BackupRuns.backup;
 import static dev.plinth.tools.backup.BackupRuns.ctl;
 import static dev.plinth.tools.backup.BackupRuns.metric;
+import static dev.plinth.tools.backup.Minio.SECRET;
+import static dev.plinth.tools.backup.Minio.open;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.backup.Schedule;
-import dev.plinth.server.backup.archive.BackupUrl;
-import dev.plinth.server.backup.archive.FileTarget;
-import dev.plinth.server.backup.archive.Libraries;
 import dev.plinth.server.backup.archive.Target;
-import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.harness.ServerProcess;
-import dev.plinth.server.testing.TestAuthority;
-import dev.plinth.walio.peers.Peers;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;
 import java.net.URI;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
 import javax.net.ssl.TrustManager;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -46,81 +39,20 @@ import software.amazon.awssdk.services.s3.model.ObjectLockRetentionMode;
 
 /** The backup on a real S3 server, MinIO, with TLS on loopback. */
 class S3BackupIT {
-    private static final String SECRET = "secret-of-the-test";
-
     @TempDir Path dir;
-    private final int port = LoopbackPorts.free();
-    private @Nullable Process minio;
+    private Minio minio;
     private String url = "";
 
     @BeforeEach
-    void prepare() throws IOException {
-        TestAuthority authority = new TestAuthority(dir, "s3-ca");
-        TestAuthority.Identity server = authority.issue("minio", "minio", "127.0.0.1");
-        Path certificates = Files.createDirectory(dir.resolve("certificates"));
-        Files.copy(server.certificate(), certificates.resolve("public.crt"));
-        Files.copy(server.key(), certificates.resolve("private.key"));
-        // MinIO takes a folder for a bucket.
-        Files.createDirectories(dir.resolve("s3/bucket"));
-        useSecret(SECRET);
-        url =
-                "s3://bucket/a/b?endpoint=https://127.0.0.1:%s&credentials-file=%s&ca-file=%s"
-                        .formatted(port, dir.resolve("credentials"), authority.certificate());
-        start();
-    }
-
-    private void useSecret(String secret) throws IOException {
-        Files.writeString(
-                dir.resolve("credentials"),
-                "[default]\r\naws_access_key_id = plinth\r\naws_secret_access_key = "
-                        + secret
-                        + "\r\n");
-    }
-
-    private void start() throws IOException {
-        ProcessBuilder builder =
-                new ProcessBuilder(
-                                Peers.fromConda("minio").toString(),
-                                "server",
-                                "--address=127.0.0.1:" + port,
-                                "--certs-dir=" + dir.resolve("certificates"),
-                                dir.resolve("s3").toString())
-                        .redirectErrorStream(true)
-                        .redirectOutput(dir.resolve("minio.log").toFile());
-        builder.environment().clear();
-        builder.environment()
-                .putAll(
-                        Map.of(
-                                "HOME", dir.toString(),
-                                "MINIO_ROOT_USER", "plinth",
-                                "MINIO_ROOT_PASSWORD", SECRET,
-                                "MINIO_UPDATE", "off",
-                                "MINIO_CALLHOME_ENABLE", "off",
-                                "MINIO_BROWSER", "off"));
-        minio = builder.start();
-        try (Target target = open(url)) {
-            await("MinIO's start", () -> responds(target));
-        }
-    }
-
-    private static boolean responds(Target target) {
-        try {
-            var _ = target.folders();
-            return true;
-        } catch (IOException _) {
-            return false;
-        }
+    void start() throws IOException {
+        minio = new Minio(dir);
+        url = minio.url();
+        minio.start();
     }
 
     @AfterEach
-    void stop() throws InterruptedException {
-        if (minio != null) {
-            minio.destroyForcibly().waitFor();
-        }
-    }
-
-    private static Target open(String url) throws IOException {
-        return BackupUrl.open(url, Map.of(), Libraries.load(), FileTarget.Reserve.NONE);
+    void stop() {
+        minio.close();
     }
 
     @Test
@@ -132,7 +64,7 @@ class S3BackupIT {
             assertThat(ctl(member.endpoint(), "put key during")).isEqualTo("OK\n");
             member.awaitLine("the backup fails");
             assertThat(ctl(member.endpoint(), "del key")).isEqualTo("1\n");
-            start();
+            minio.start();
             await("the upload", () -> metric(member.endpoint(), "plinth_backup_revision") == 3);
             assertThat(member.log())
                     .noneMatch(line -> line.contains(SECRET) || !line.startsWith("{"));
@@ -183,7 +115,7 @@ class S3BackupIT {
                                         proxy.useEnvironmentVariablesValues(false)
                                                 .useSystemPropertyValues(false))
                                 .tlsTrustManagersProvider(() -> trust))
-                .endpointOverride(URI.create("https://127.0.0.1:" + port))
+                .endpointOverride(URI.create("https://127.0.0.1:" + minio.port()))
                 .forcePathStyle(true)
                 .region(Region.US_EAST_1)
                 .defaultsMode(DefaultsMode.STANDARD)
@@ -215,7 +147,7 @@ class S3BackupIT {
             assertThatThrownBy(() -> target.get("g/f/large"))
                     .isInstanceOf(NoSuchFileException.class);
             assertThatThrownBy(elsewhere::folders).hasMessageContaining("bucket does not exist");
-            useSecret("wrong");
+            minio.useSecret("wrong");
             assertThatThrownBy(target::folders).hasMessageContaining("signature");
         }
     }

@@ -35,6 +35,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Members in this process, on 127.0.0.1 and the next addresses, and the tools for them. */
 final class Site implements AutoCloseable {
@@ -50,14 +51,21 @@ final class Site implements AutoCloseable {
     /** Whether each member has a {@code --wal-dir}. */
     boolean hasWalDirs;
 
+    /** Where the backup is. */
+    String url;
+
+    /** The key of an encrypted backup. */
+    @Nullable Path keyFile;
+
     /** The members have the numbers from 1 to {@code count}. */
     Site(Path folder, int count) {
         this.folder = folder;
         this.count = count;
+        this.url = "file://" + folder.resolve("backups");
     }
 
     String url() {
-        return "file://" + folder.resolve("backups");
+        return url;
     }
 
     Path data(int member) {
@@ -94,6 +102,9 @@ final class Site implements AutoCloseable {
                         "--listen-peer-urls=" + peerUrl(member),
                         "--backup-url=" + url(),
                         "--bcrypt-cost=4"));
+        if (keyFile != null) {
+            flags.add("--backup-key-file=" + keyFile);
+        }
         flags.addAll(List.of(more));
         LogSink sink =
                 new LogSink(

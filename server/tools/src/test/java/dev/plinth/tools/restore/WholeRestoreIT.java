@@ -7,6 +7,7 @@ import static dev.plinth.tools.restore.Site.ok;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.tools.backup.Minio;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -104,6 +105,41 @@ class WholeRestoreIT {
     }
 
     @Test
+    void encryptedBackupInABucketComesBackWithAllKeyspaces() throws Exception {
+        try (Minio minio = new Minio(folder);
+                Site site = new Site(folder, 1)) {
+            minio.start();
+            site.url = minio.url();
+            site.keyFile = Files.writeString(folder.resolve("key"), "5a".repeat(32));
+            site.startAll();
+            site.create("blog", "shop");
+            ok(site.ctl("put name main"));
+            ok(site.ctl("backup now"));
+            site.lose(".lost");
+
+            assertThat(ok(site.util("backup list --sizes --from " + site.url())))
+                    .contains("main", "blog", "shop");
+            assertThat(failing(site.util("backup get name --from " + shopIn(site.url()))))
+                    .contains("is encrypted");
+            assertThat(failing(site.restore(1, BUMP))).contains("--key-file");
+            assertThat(ok(site.restore(1, BUMP + " --key-file key")))
+                    .contains("and 2 keyspaces")
+                    .doesNotContain("credentials-file");
+            site.startAll();
+            for (String store : List.of("main", "blog", "shop")) {
+                assertThat(site.value(store, "name")).isEqualTo(store);
+            }
+            ok(site.ctl("backup now"));
+            assertThat(ok(site.util("backup verify --key-file key --from " + site.url())))
+                    .contains("2 of 2 keyspaces");
+        }
+    }
+
+    private static String shopIn(String url) {
+        return url.replace("?", "/keyspaces/shop?");
+    }
+
+    @Test
     void outageStopsTheRestoreUntilItIsRepeated_andALossIsNamed() throws Exception {
         try (Site site = new Site(folder, 1)) {
             site.hasWalDirs = true;
@@ -144,6 +180,9 @@ class WholeRestoreIT {
         try (Site site = new Site(folder, 1)) {
             site.start(1, "--backup-interval=1h");
             site.awaitServing();
+            site.backUp("main");
+            // The interval counts from the first upload, and the first copy may have needed none.
+            ok(site.ctl("put name main"));
             site.backUp("main");
             site.create("shop");
             site.backUp("shop");
