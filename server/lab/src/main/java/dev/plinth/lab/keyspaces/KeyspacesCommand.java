@@ -22,6 +22,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 
 /** Measures what keyspaces cost, how fast they come up, and how much they disturb each other. */
 public final class KeyspacesCommand extends PeerMeasurement {
@@ -315,6 +316,11 @@ public final class KeyspacesCommand extends PeerMeasurement {
             progress("kill " + (all.size() + 1) + " of " + kills);
             SharedCluster.Failover failover = cluster.killMember();
             all.add(failover.times());
+            progress(
+                    String.format(
+                            Locale.ROOT,
+                            "all accept writes after %.1f s",
+                            seconds(failover.times(), 100)));
             report.figure(
                     "a member that leads " + failover.leaderships() + " of " + size,
                     seconds(failover.times(), 100));
