@@ -11,6 +11,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.keyspaces.local.KeyspaceObstacles;
 import dev.plinth.keyspaces.replica.Replica;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -571,6 +572,8 @@ class KeeperTest {
                 "client name api serves nobody until member 3 (m3) has confirmed it",
                 one.control().update("shop", first, second, 0));
         await(one.control().update("shop", second, second, 6));
+        KeyspaceObstacles obstacles = new KeyspaceObstacles(two.up().kept, _ -> null, _ -> false);
+        assertEquals("unconfirmed", obstacles.atEntrance(0, second).getFirst().reason());
 
         three.kill();
         cluster.members.remove(three);
