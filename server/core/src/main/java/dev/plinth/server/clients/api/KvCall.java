@@ -9,6 +9,7 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.clients.activity.KeptRequest;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.encoding.PlainEncoding;
+import dev.plinth.server.clients.encoding.QuotaSpelling;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.encoding.UsualWrite;
 import dev.plinth.server.error.EtcdError;
@@ -189,13 +190,24 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
         isRead =
                 kind == Kind.RANGE
                         || (decoded instanceof TxnRequest txn && RequestValidator.isReadOnly(txn));
-        if (!isRead && !PlainEncoding.isUsedBy(decoded, length)) {
-            // Other members might not decode these bytes like we do.
-            length = decoded.getSerializedSize();
-            array = arrayFor(length);
-            offset = offsetFor(length);
-            decoded.toByteString().copyTo(array, offset);
+        if (isRead) {
+            return;
         }
+        Message corrected = QuotaSpelling.corrected(decoded);
+        if (corrected != null) {
+            replaceWith(corrected);
+        } else if (!PlainEncoding.isUsedBy(decoded, length)) {
+            // Other members might not decode these bytes like we do.
+            replaceWith(decoded);
+        }
+    }
+
+    private void replaceWith(Message request) {
+        message = request;
+        length = request.getSerializedSize();
+        array = arrayFor(length);
+        offset = offsetFor(length);
+        request.toByteString().copyTo(array, offset);
     }
 
     /** The request. Decodes it if necessary. */

@@ -21,6 +21,7 @@ import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.clients.encoding.PlainEncoding;
 import dev.plinth.server.clients.encoding.RequestDecoder;
+import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.state.apply.RequestValidator;
 import dev.plinth.server.state.result.ApplyResult;
@@ -98,6 +99,43 @@ final class KvCallTest {
                 .isEqualTo(EntryWriter.encode(InternalRaftRequest.PUT_FIELD_NUMBER, put, header));
         assertThat(call.entry().length == call.arrayFor(put.getSerializedSize()).length)
                 .isEqualTo(nameBytes <= 100);
+    }
+
+    @Test
+    void aSpaceBeforeTheUnitOfAQuotaStaysOutOfTheLog() {
+        String spaced = "bytes=64 Mi keys=1 \tKi";
+        String joined = "bytes=64Mi keys=1Ki";
+        assertThat(
+                        logged(
+                                around.call(
+                                        KVGrpc.getPutMethod(),
+                                        Headers.NONE,
+                                        pair("/plinth/quota/a", spaced))))
+                .isEqualTo(pair("/plinth/quota/a", joined).toByteString());
+        assertThat(logged(txn(quotas(spaced, spaced).toByteArray())))
+                .isEqualTo(quotas(joined, spaced).toByteString());
+        assertThat(txn(quotas("bytes=6 4Mi", "").toByteArray()).end().getCode())
+                .isEqualTo(Status.Code.INVALID_ARGUMENT);
+    }
+
+    private static PutRequest pair(String key, String value) {
+        return PutRequest.newBuilder()
+                .setKey(ByteString.copyFromUtf8(key))
+                .setValue(ByteString.copyFromUtf8(value))
+                .build();
+    }
+
+    /** Puts a quota in each branch, one of them nested, and an ordinary key. */
+    private static TxnRequest quotas(String quota, String ordinary) {
+        RequestOp.Builder put =
+                RequestOp.newBuilder().setRequestPut(pair("/plinth/quota/a", quota));
+        return TxnRequest.newBuilder()
+                .addSuccess(RequestOp.newBuilder().setRequestPut(pair("a", ordinary)))
+                .addSuccess(put)
+                .addFailure(
+                        RequestOp.newBuilder()
+                                .setRequestTxn(TxnRequest.newBuilder().addSuccess(put)))
+                .build();
     }
 
     @Test

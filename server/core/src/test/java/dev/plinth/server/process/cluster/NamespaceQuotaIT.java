@@ -79,7 +79,7 @@ class NamespaceQuotaIT {
 
     @Test
     void memberRestoredFromSnapshotCountsTheSame() {
-        ok("", "put", "/plinth/quota//tenant/a/", "bytes=1Mi keys=20");
+        ok("", "put", "/plinth/quota//tenant/a/", "bytes=1 Mi keys=20");
         ok("", "put", "/tenant/a/0", "0");
         ClusterNode behind =
                 members.stream().filter(node -> !node.isLeader()).findFirst().orElseThrow();
