@@ -54,10 +54,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClientPort implements ClientPorts, AutoCloseable {
 
-    /** How often a stop looks whether the calls that it waits for have ended. */
-    private static final long LOOK_MILLIS = 10;
-
-    /** How long watches, and responses on their way, may continue after that. */
+    /**
+     * How long watches, and responses on their way, may continue once a stop has waited for calls.
+     */
     private static final long GRACE_NANOS = 500_000_000L;
 
     /** File descriptors that clients leave to the rest of the member, as in etcd. */
@@ -454,13 +453,11 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         lookups.shutdownNow();
     }
 
-    /** Like etcd, gives a snapshot or a long list as long as a request may take. */
     private void awaitCalls() {
         StoreServices store = main();
-        long end = System.nanoTime() + config.raft().requestTimeoutNanos();
         try {
-            while (store != null && store.isFinishingCalls() && end - System.nanoTime() > 0) {
-                Thread.sleep(LOOK_MILLIS);
+            if (store != null) {
+                store.awaitCalls();
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();

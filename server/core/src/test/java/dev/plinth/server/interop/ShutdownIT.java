@@ -76,14 +76,20 @@ class ShutdownIT {
                 var _ =
                         Http.post(
                                 server, "/v3/kv/compaction", "{\"revision\":2,\"physical\":true}");
-                assertThat(bytesOfSnapshotAcrossStop(server)).isGreaterThan(700_000);
-                assertThat(server.awaitExit()).isEqualTo(128 + SIGTERM);
             }
+            assertThat(bytesOfSnapshotAcrossStop(etcd, "closing etcd server"))
+                    .isGreaterThan(700_000);
+            assertThat(bytesOfSnapshotAcrossStop(plinth, "waiting for running calls to end"))
+                    .isGreaterThan(700_000);
+            assertThat(List.of(etcd.awaitExit(), plinth.awaitExit())).containsOnly(128 + SIGTERM);
+            // A quick client would also finish in the time that a stop leaves to watches.
+            assertThat(plinth.log())
+                    .noneMatch(line -> line.contains("stopped waiting for running calls"));
         }
     }
 
-    private static long bytesOfSnapshotAcrossStop(ServerProcess server)
-            throws InterruptedException {
+    /** The client pauses until the stopping server has logged {@code line}. */
+    private static long bytesOfSnapshotAcrossStop(ServerProcess server, String line) {
         ManagedChannel channel =
                 NettyChannelBuilder.forTarget(server.endpoint())
                         .usePlaintext()
@@ -95,9 +101,7 @@ class ShutdownIT {
                             .snapshot(SnapshotRequest.getDefaultInstance());
             long bytes = parts.next().getBlob().size();
             server.handle().destroy();
-            server.awaitLine("closing etcd server");
-            // The client is slow: it pauses for longer than a stop waits for watches.
-            Thread.sleep(1200);
+            server.awaitLine(line);
             while (parts.hasNext()) {
                 bytes += parts.next().getBlob().size();
             }

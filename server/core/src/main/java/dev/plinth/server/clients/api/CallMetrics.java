@@ -20,6 +20,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -52,6 +53,7 @@ public final class CallMetrics {
     private final Metrics metrics;
     private final Clock clock;
     private final List<LazyMethod> finite = new ArrayList<>();
+    private volatile @Nullable CountDownLatch awaitedEnd;
 
     private final Map<String, Counter> unaryClients = new ConcurrentHashMap<>();
     private final Map<String, Counter> streamClients = new ConcurrentHashMap<>();
@@ -149,9 +151,24 @@ public final class CallMetrics {
     }
 
     /** Whether a call is running that will end by itself, unlike a watch or the wait for a lock. */
-    public boolean hasFiniteCalls() {
+    private boolean hasFiniteCalls() {
         synchronized (finite) {
             return finite.stream().anyMatch(LazyMethod::hasRunningCalls);
+        }
+    }
+
+    /** Returns a latch that opens when no such call is running. It is meant for a stop. */
+    public CountDownLatch endOfFiniteCalls() {
+        CountDownLatch latch = new CountDownLatch(1);
+        awaitedEnd = latch;
+        tellEnd();
+        return latch;
+    }
+
+    private void tellEnd() {
+        CountDownLatch latch = awaitedEnd;
+        if (latch != null && latch.getCount() > 0 && !hasFiniteCalls()) {
+            latch.countDown();
         }
     }
 
@@ -263,6 +280,7 @@ public final class CallMetrics {
         @Override
         public void ended(Status status) {
             outcomes[outcome(status).value()].increment();
+            tellEnd();
             if (streamApi != null && isStreamFailure(status)) {
                 streamFailures.with("receive", streamApi).increment();
             }

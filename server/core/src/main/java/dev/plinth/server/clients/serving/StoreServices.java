@@ -14,16 +14,18 @@ import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.clients.status.DiskWatchdog;
 import dev.plinth.server.clients.status.Site;
 import dev.plinth.server.clients.status.StatusEndpoints;
-import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.rpc.ServedMethod;
 import dev.plinth.server.shared.config.ClientPortConfig;
 import dev.plinth.server.shared.config.FeatureGates.Gate;
 import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.observe.Log;
 import io.grpc.MethodDescriptor;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
@@ -45,7 +47,7 @@ public final class StoreServices {
                     addedStreams,
             UnaryOperator<ServedMethod> guard) {}
 
-    private final LocalMember member;
+    private final ServiceContext context;
     private final CallMetrics calls;
     private final Services services;
     private final List<ServedMethod> methods;
@@ -63,7 +65,7 @@ public final class StoreServices {
             ServerConfig config,
             Function<MethodDescriptor<?, ?>, Meter> spans,
             List<Site> sites) {
-        ServiceContext context = store.context();
+        context = store.context();
         Measurements measured = context.measurements();
         ClientPortConfig clients = config.clients();
         int messageBytesMax = context.limits().messageBytesMax();
@@ -74,7 +76,6 @@ public final class StoreServices {
                         store.addedCalls());
         store.addedStreams().forEach(services::addStream);
         methods = services.methods(spans).stream().map(store.guard()).toList();
-        member = context.state().member();
         calls =
                 new CallMetrics(
                         measured.metrics(), clients.hasExtensiveMetrics(), measured.clock());
@@ -121,10 +122,25 @@ public final class StoreServices {
     }
 
     /**
-     * Whether a stop should wait: a call is running that will end, and has the leader it may need.
+     * Waits for the calls that will end by themselves. Like etcd, it gives a snapshot or a long
+     * list as long as a request may take. It gives up earlier if there is no leader, which the
+     * calls may need.
      */
-    public boolean isFinishingCalls() {
-        return member.expectsLeader() && calls.hasFiniteCalls();
+    public void awaitCalls() throws InterruptedException {
+        CountDownLatch end = calls.endOfFiniteCalls();
+        if (end.getCount() == 0) {
+            return;
+        }
+        Log log = context.measurements().log();
+        log.info("waiting for running calls to end");
+        long step = context.limits().electionTimeoutNanos();
+        long left = context.limits().requestTimeoutNanos();
+        for (; left > 0 && context.state().member().expectsLeader(); left -= step) {
+            if (end.await(Math.min(left, step), TimeUnit.NANOSECONDS)) {
+                return;
+            }
+        }
+        log.info("stopped waiting for running calls", "reason", left > 0 ? "no leader" : "timeout");
     }
 
     /** See {@link Services#startTimers}. */

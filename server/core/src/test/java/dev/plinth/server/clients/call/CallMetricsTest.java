@@ -2,6 +2,8 @@ package dev.plinth.server.clients.call;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.server.clients.api.CallMetrics;
 import dev.plinth.server.clients.api.InsightCalls;
@@ -11,6 +13,7 @@ import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.shared.observe.TextForm;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.Status;
+import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 
 class CallMetricsTest {
@@ -44,6 +47,20 @@ class CallMetricsTest {
         assertThat(TextForm.PROMETHEUS.write(metrics))
                 .containsPattern("grpc_server_started_total.*Watch.* 0\n")
                 .containsPattern("grpc_server_handled_total.*\"DataLoss\".*Watch.* 0\n");
+    }
+
+    @Test
+    void aStopWaitsForTheLastCallThatEndsByItself() {
+        var _ = calls.of(WatchGrpc.getWatchMethod()).started(Headers.NONE);
+        assertThat(calls.endOfFiniteCalls().getCount()).isZero();
+
+        Meter snapshot = calls.of(MaintenanceGrpc.getSnapshotMethod()).started(Headers.NONE);
+        Meter put = calls.of(KVGrpc.getPutMethod()).started(Headers.NONE);
+        CountDownLatch end = calls.endOfFiniteCalls();
+        put.ended(Status.OK);
+        assertThat(end.getCount()).isOne();
+        snapshot.ended(Status.CANCELLED);
+        assertThat(end.getCount()).isZero();
     }
 
     @Test
