@@ -51,6 +51,19 @@ class LogFlagsTest {
     }
 
     @Test
+    void escapesCountInUrlsAndInRotatedPaths() throws Exception {
+        LogSink sink =
+                new LogSink(
+                        InstantSource.fixed(Instant.EPOCH),
+                        ZoneOffset.UTC,
+                        new LogSink.Settings(LogLevel.FATAL, LogSink.Format.JSON, List.of()));
+        String outputs = "--log-outputs=" + dir + "/a%20,file://" + dir + "/b%20+%";
+        LogSetup.configure(sink, WholeMember.config(List.of(outputs)).log());
+        assertThat(dir.toFile().list()).containsExactlyInAnyOrder("a%20", "b +%");
+        assertThatThrownBy(() -> rotated("/donn%E9es")).hasMessageContaining("--log-outputs: ");
+    }
+
+    @Test
     void bcryptCostIsUsedInTheHash() throws Exception {
         for (int cost : List.of(4, 5)) {
             String hash = new Passwords(cost, new SecureRandom(), Runnable::run).hash("a");

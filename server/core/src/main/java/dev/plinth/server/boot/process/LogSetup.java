@@ -3,6 +3,7 @@ package dev.plinth.server.boot.process;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.plinth.server.shared.config.LogRotation;
+import dev.plinth.server.shared.config.PathEncoding;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.observe.JournalStream;
 import dev.plinth.server.shared.observe.LogLevel;
@@ -35,9 +36,9 @@ public final class LogSetup {
         return config.outputs().isEmpty() ? List.of("default") : config.outputs();
     }
 
-    /** etcd's logger also takes the URL of a file. */
-    private static Path path(String output) {
-        return Path.of(output.replaceFirst("^file:(//(localhost)?)?(?=/)", ""));
+    private static Path path(String output, ServerConfig.LogConfig config) {
+        String path = output.replaceFirst("^file:(//(localhost)?)?(?=/)", "");
+        return Path.of(config.isUrl(output) ? PathEncoding.decode(path) : path);
     }
 
     private static OutputStream file(Path path, @Nullable LogRotation rotation) throws IOException {
@@ -69,7 +70,7 @@ public final class LogSetup {
                                         ? LogSink.standardError()
                                         : new JournalStream(LogSink.standardError());
                         case "stdout" -> new FileOutputStream(FileDescriptor.out);
-                        default -> file(path(output), config.rotation());
+                        default -> file(path(output, config), config.rotation());
                     });
         }
         LogLevel level = LogLevel.of(config.level());

@@ -131,7 +131,13 @@ public final class ConfigRules {
         String level = word.equals("warning") ? "warn" : word;
         refuseIf(
                 !LEVELS.contains(level), "unrecognized level: \"" + flags.text("log-level") + "\"");
-        return new ServerConfig.LogConfig(level, format, outputs, rotation());
+        ServerConfig.LogConfig log = new ServerConfig.LogConfig(level, format, outputs, rotation());
+        for (String output : outputs) {
+            if (log.isUrl(output)) {
+                PathEncoding.checkEscapes("log-outputs", output);
+            }
+        }
+        return log;
     }
 
     /** The value of a flag that etcd also accepts without one. */

@@ -4,9 +4,12 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.net.URLDecoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Refuses paths that are not UTF-8. Java replaces the invalid bytes of arguments and variables with
@@ -26,7 +29,26 @@ public final class PathEncoding {
                     "-log",
                     "auth-token");
 
+    private static final Pattern ESCAPES = Pattern.compile("(%\\p{XDigit}{2})+");
+
     private PathEncoding() {}
+
+    /** Decodes a part of a URL. People write paths with and without escapes, so a lone % stays. */
+    public static String decode(String text) {
+        return ESCAPES.matcher(text)
+                .replaceAll(run -> Matcher.quoteReplacement(URLDecoder.decode(run.group(), UTF_8)));
+    }
+
+    /** Whether the escapes in a part of a URL stand for valid UTF-8. */
+    public static boolean hasValidEscapes(String text) {
+        return !decode(text.replaceAll("(?i)\uFFFD|%EF%BF%BD", "-")).contains("\uFFFD");
+    }
+
+    static void checkEscapes(String flag, String path) throws ConfigException {
+        if (!hasValidEscapes(path)) {
+            throw new ConfigException("--" + flag + ": " + refusal(path));
+        }
+    }
 
     /** Checks the flags of the command line and the environment. */
     public static void check(FlagValues values) throws ConfigException {

@@ -305,5 +305,10 @@ public record ServerConfig(
      * @param rotation when to rotate a log file; null for never
      */
     public record LogConfig(
-            String level, String format, List<String> outputs, @Nullable LogRotation rotation) {}
+            String level, String format, List<String> outputs, @Nullable LogRotation rotation) {
+        /** etcd reads an output as a URL, unless it is an absolute path and is not rotated. */
+        public boolean isUrl(String output) {
+            return rotation != null || !output.startsWith("/");
+        }
+    }
 }

@@ -1,15 +1,11 @@
 package dev.plinth.server.backup.archive;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import dev.plinth.server.outbound.ProxyVariables;
 import dev.plinth.server.shared.config.PathEncoding;
 import java.io.IOException;
-import java.net.URLDecoder;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -18,7 +14,6 @@ public final class BackupUrl {
     private static final String FILE = "file://";
     private static final String S3 = "s3://";
     private static final Pattern BUCKET = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]*");
-    private static final Pattern ESCAPES = Pattern.compile("(%\\p{XDigit}{2})+");
 
     private BackupUrl() {}
 
@@ -42,11 +37,11 @@ public final class BackupUrl {
                     "expected file:///DIRECTORY, with three slashes, or s3://BUCKET/PREFIX");
         }
         try {
-            String path = decode(url.substring(FILE.length()));
-            if (path.contains("\uFFFD") && !url.matches("(?is).*(\uFFFD|%EF%BF%BD).*")) {
+            String path = url.substring(FILE.length());
+            if (!PathEncoding.hasValidEscapes(path)) {
                 throw new IOException(PathEncoding.refusal(path));
             }
-            return new FileTarget(Path.of(path), reserve);
+            return new FileTarget(Path.of(PathEncoding.decode(path)), reserve);
         } catch (InvalidPathException e) {
             throw new IOException(e.getReason(), e);
         }
@@ -61,7 +56,8 @@ public final class BackupUrl {
                     "expected the name of a bucket after s3://. The server goes into"
                             + " ?endpoint=URL, and the key into a file or the AWS variables");
         }
-        String prefix = path.length == 1 ? "" : decode(path[1]).replaceAll("^/+|/+$", "");
+        String prefix =
+                path.length == 1 ? "" : PathEncoding.decode(path[1]).replaceAll("^/+|/+$", "");
         S3Settings settings =
                 new S3Settings(pathAndQuery.length == 1 ? "" : pathAndQuery[1], environment);
         String server = settings.firstGiven("endpoint", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
@@ -124,11 +120,5 @@ public final class BackupUrl {
             }
             default -> throw new IOException("style must be host or path");
         };
-    }
-
-    /** People write paths into URLs with and without escapes, so a lone % stays as it is. */
-    static String decode(String text) {
-        return ESCAPES.matcher(text)
-                .replaceAll(run -> Matcher.quoteReplacement(URLDecoder.decode(run.group(), UTF_8)));
     }
 }

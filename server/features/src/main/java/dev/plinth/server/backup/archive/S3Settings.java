@@ -1,5 +1,6 @@
 package dev.plinth.server.backup.archive;
 
+import dev.plinth.server.shared.config.PathEncoding;
 import java.io.IOException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -23,7 +24,7 @@ final class S3Settings {
         for (String parameter : query.split("&")) {
             String[] pair = parameter.split("=", 2);
             if (pair.length == 2 && PARAMETERS.contains(pair[0])) {
-                parameters.put(pair[0], BackupUrl.decode(pair[1]));
+                parameters.put(pair[0], PathEncoding.decode(pair[1]));
             } else if (!parameter.isEmpty()) {
                 boolean isName =
                         pair.length == 2
