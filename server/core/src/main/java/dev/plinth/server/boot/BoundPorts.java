@@ -2,6 +2,7 @@ package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.process.PortCheck;
 import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.server.replication.peer.http.PeerListener;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.ServerConfig;
@@ -76,9 +77,7 @@ final class BoundPorts implements AutoCloseable {
     private static boolean waitsFor(Path dataDir, Path file) {
         if (!Files.exists(file)) {
             return !Files.exists(dataDir)
-                    && file.toAbsolutePath()
-                            .normalize()
-                            .startsWith(dataDir.toAbsolutePath().normalize());
+                    && AbsolutePath.of(file).startsWith(AbsolutePath.of(dataDir));
         }
         try (SocketChannel probe = SocketChannel.open(StandardProtocolFamily.UNIX)) {
             // A blocking call would wait for as long as the listener's queue is full.

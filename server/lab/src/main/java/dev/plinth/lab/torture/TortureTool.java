@@ -7,6 +7,7 @@ import dev.plinth.lab.torture.cluster.SmallDisk;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.faults.Fault;
 import dev.plinth.lab.torture.traffic.TrafficKind;
+import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
 import dev.plinth.tools.cli.Flag;
@@ -143,7 +144,7 @@ public final class TortureTool {
 
     private TortureCampaign.Settings settings(ParsedFlags flags) throws ToolFailure {
         long seed = flags.number("seed");
-        Path folder = Path.of(flags.text("dir")).toAbsolutePath().normalize();
+        Path folder = AbsolutePath.of(Path.of(flags.text("dir")));
         try {
             Files.createDirectories(folder);
         } catch (IOException e) {

@@ -1,6 +1,7 @@
 package dev.plinth.tools.cluster;
 
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.tools.text.Console;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -57,7 +58,7 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
      * @throws IOException if there is none
      */
     static LocalCluster open(Path folder) throws IOException {
-        Path absolute = folder.toAbsolutePath().normalize();
+        Path absolute = AbsolutePath.of(folder);
         Path layout = absolute.resolve(LAYOUT);
         if (!Files.exists(layout)) {
             throw new IOException(

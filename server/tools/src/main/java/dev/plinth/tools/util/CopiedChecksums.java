@@ -52,8 +52,7 @@ final class CopiedChecksums {
         if (!Files.isRegularFile(original)) {
             return files; // a pipe
         }
-        for (Path place :
-                Stream.of(original.toAbsolutePath(), original.toRealPath()).distinct().toList()) {
+        for (Path place : places(original)) {
             try (Stream<Path> listed = Files.list(place.resolveSibling(""))) {
                 listed.sorted().forEach(files::add);
             } catch (AccessDeniedException _) {
@@ -61,6 +60,12 @@ final class CopiedChecksums {
             }
         }
         return files;
+    }
+
+    /** The file, and its target if it is a link. A real path needs access to all folders above. */
+    private static List<Path> places(Path file) throws IOException {
+        Path whole = file.toAbsolutePath();
+        return Files.isSymbolicLink(file) ? List.of(whole, file.toRealPath()) : List.of(whole);
     }
 
     /** Returns whether the checksums belong to the database. */

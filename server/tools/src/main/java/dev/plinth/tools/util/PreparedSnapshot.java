@@ -1,6 +1,7 @@
 package dev.plinth.tools.util;
 
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.tools.backup.LogReplay;
 import dev.plinth.tools.backup.RevisionBump;
 import dev.plinth.tools.backup.SnapshotArchive;
@@ -58,7 +59,7 @@ public final class PreparedSnapshot implements AutoCloseable {
         if (Files.isDirectory(file) && !StoppedStore.isDataDirectory(file)) {
             throw ToolFailure.error(
                     "%s is a directory without member/snap/db; --from needs a snapshot file, a data directory, or file://%s if it holds a backup"
-                            .formatted(from, file.toAbsolutePath().normalize()));
+                            .formatted(from, AbsolutePath.of(file)));
         }
         for (String flag : BACKUP_FLAGS) {
             if (flags.isGiven(flag)) {

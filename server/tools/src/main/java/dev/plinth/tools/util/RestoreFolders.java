@@ -1,6 +1,7 @@
 package dev.plinth.tools.util;
 
 import dev.plinth.keyspaces.replica.StoppedReplicas;
+import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.server.shared.observe.SafeText;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.tools.cli.ToolFailure;
@@ -109,11 +110,8 @@ final class RestoreFolders implements AutoCloseable {
             throw ToolFailure.error("another restore has just written to " + dir.root());
         }
         // An operator may have moved the data directory, or mounted it elsewhere.
-        Path log = dir.wal().toAbsolutePath().normalize();
-        String own =
-                log.startsWith(dir.member().toAbsolutePath().normalize())
-                        ? "member/wal"
-                        : log.toString();
+        Path log = AbsolutePath.of(dir.wal());
+        String own = log.startsWith(AbsolutePath.of(dir.member())) ? "member/wal" : log.toString();
         String noted =
                 new String(Channels.newInputStream(file).readAllBytes(), StandardCharsets.UTF_8);
         if (noted.isEmpty()) {

@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.LockWait;
+import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.tools.backup.LogReplay;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.walio.Replay;
@@ -51,8 +52,23 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
 
     /** The data directory whose database this file is; null for any other file. */
     static @Nullable Path directoryOf(Path file) {
-        Path whole = file.toAbsolutePath().normalize();
-        return whole.endsWith(DATABASE) ? whole.resolve("../../..").normalize() : null;
+        Path whole = AbsolutePath.of(file);
+        if (whole.endsWith(DATABASE)) {
+            Path snap = whole.resolveSibling("");
+            Path member = snap.resolveSibling("");
+            return member.getParent();
+        }
+        Path directory = AbsolutePath.of(whole.resolveSibling("../.."));
+        try {
+            // The path need not show the names of the folders, if it begins at a link inside them.
+            return whole.endsWith("db")
+                            && Files.isSameFile(
+                                    directory.resolve("member/snap"), whole.resolveSibling(""))
+                    ? directory
+                    : null;
+        } catch (IOException _) {
+            return null;
+        }
     }
 
     static boolean isDataDirectory(Path folder) {

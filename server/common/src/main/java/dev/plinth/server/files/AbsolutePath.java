@@ -1,0 +1,29 @@
+package dev.plinth.server.files;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Objects;
+
+/**
+ * Makes a path absolute without changing the file that it names. {@link Path#normalize} would also
+ * remove {@code ..} after a symbolic link. Every relative path may begin with such a link, because
+ * the launcher sets Java's current directory to {@code /proc/self/cwd} if Java cannot use its name.
+ */
+public final class AbsolutePath {
+    private AbsolutePath() {}
+
+    /** Returns the path without {@code .}, and with {@code ..} only where a link needs it. */
+    public static Path of(Path path) {
+        Path whole = path.toAbsolutePath();
+        Path result = Objects.requireNonNull(whole.getRoot());
+        for (Path name : whole) {
+            String text = name.toString();
+            if (text.equals("..") && !result.endsWith("..") && !Files.isSymbolicLink(result)) {
+                result = Objects.requireNonNullElse(result.getParent(), result);
+            } else if (!text.equals(".")) {
+                result = result.resolve(name);
+            }
+        }
+        return result;
+    }
+}
