@@ -55,6 +55,9 @@ public final class MemoryDisk implements Disk, AutoCloseable {
     }
 
     private static File create(Path path) throws PosixException {
+        if (!OptionalCall.MEMFD_CREATE.isSafe()) {
+            throw failure("memfd_create", path, Errno.EPERM);
+        }
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment label = arena.allocateFrom("plinth-scratch");
             int fd = (int) MEMFD_CREATE.callWith(label, label.address(), MFD_CLOEXEC, 0, 0);

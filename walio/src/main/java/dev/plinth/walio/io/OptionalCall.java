@@ -28,6 +28,8 @@ public enum OptionalCall {
     FADVISE(221, 223),
     /** Starts writing pages before a sync. */
     SYNC_FILE_RANGE(277, 84),
+    /** Creates a file in memory, for the warm-up. */
+    MEMFD_CREATE(319, 279),
     /** Creates the timer of an epoll loop. */
     TIMERFD_CREATE(283, 85);
 
@@ -98,7 +100,7 @@ public enum OptionalCall {
     /**
      * The child cannot run Java. It runs only the C library's {@code syscall(number)}, and exits.
      * The call's first two arguments are what {@code clone} has left in the registers: the address
-     * of the stack, and 0. So the call fails, and has no effect.
+     * of the stack, and 0. So the call fails, or affects only the child.
      */
     private boolean childSurvives() {
         try (Arena arena = Arena.ofConfined()) {
