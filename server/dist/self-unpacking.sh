@@ -6,8 +6,6 @@ set -eu
 program=@PROGRAM@
 checksum=@CHECKSUM@
 archive_line=@LINE@
-release=@TAG@-$(printf %.16s $checksum)
-user=$(id -u)
 shared_cache=/var/cache/plinth
 
 # A link with another program's name starts that program. "plinth" offers all commands, such as "plinth train".
@@ -17,6 +15,16 @@ case ${0##*/} in plinth | etcd | etcdctl | etcdutl) program=${0##*/} ;; esac
 if { read -r installed _ </opt/plinth/checksum; } 2>/dev/null && [ "$installed" = $checksum ]; then
   exec "/opt/plinth/bin/$program" "$@"
 fi
+
+# A seccomp filter may kill whoever makes a pipe, so a subshell tries it first.
+# shellcheck disable=SC3045  # all shells have -c
+if ! { (ulimit -c 0 && : "$(:)") && true; } 2>/dev/null; then
+  echo "$program: this single file needs pipes, which a filter of system calls forbids here; add pipe and pipe2 to" \
+    "SystemCallFilter, or install Plinth's archive or package" >&2
+  exit 1
+fi
+release=@TAG@-$(printf %.16s $checksum)
+user=$(id -u)
 
 # Runs a command with one cache folder after the other, until it succeeds.
 with_caches() {

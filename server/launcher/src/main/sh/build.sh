@@ -12,7 +12,7 @@ changed_source() {
 }
 
 is_current() {
-  [ -e "$built" ] && [ -z "$(changed_source)" ]
+  [ -e "$built" ] && capture changed_source && [ -z "$captured" ]
 }
 
 # Turns Maven's log into one line for each module.
@@ -57,6 +57,7 @@ build_if_needed() {
     return
   fi
   ! is_current || return 0
+  need_pipes "building the checkout"
   if ! command -v mvn >/dev/null || [ ! -w "$home" ]; then
     [ -e "$built" ] || fail "the project is not built yet. The build needs Maven (package maven), and writes to $home"
     echo "plinth: running an old build: $(changed_source) has changed, but a build needs Maven and writes to $home" >&2

@@ -35,19 +35,34 @@ check_executable_memory() {
     done </proc/1/status
   fi
   [ "$seccomp_filters" -gt "$usual" ] || [ -n "${SYSTEMD_EXEC_PID:-}" ] || return 0
-  case $(
-    unset JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS
-    exec "$java" -Xint -Xshare:off -Xmx1k -XX:+UseSerialGC -XX:-UsePerfData -XX:-UseContainerSupport \
-      -XX:+SuppressFatalErrorMessage -XX:-CreateCoredumpOnCrash -version 2>&1 </dev/null
-  ) in
+  capture try_java || true
+  case $captured in
     *executable*) fail "Java must make memory executable, which is forbidden here; set MemoryDenyWriteExecute=no" ;;
   esac
 }
 
+try_java() {
+  unset JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS
+  exec "$java" -Xint -Xshare:off -Xmx1k -XX:+UseSerialGC -XX:-UsePerfData -XX:-UseContainerSupport \
+    -XX:+SuppressFatalErrorMessage -XX:-CreateCoredumpOnCrash -version 2>&1 </dev/null
+}
+
+is_ascii() {
+  case $1 in *[!\ -~]*) return 1 ;; esac
+}
+
 # Whether Java can turn the name $1 into a string and back. The first test fails if the locale is missing.
 is_decodable() {
-  case $1 in *[!\ -~]*) ;; *) return 0 ;; esac
-  printf '\303\251\n' | grep -qx . && ! printf '%s\n' "$1" | grep -qaxv '.*'
+  ! is_ascii "$1" || return 0
+  capture printf '\303\251'
+  { expr "$captured" : '.$' && expr "x$1" : '.*$'; } >/dev/null 2>&1
+}
+
+# Whether the name $1 has a character above U+FFFF. Java's class loader turns these into a URL that it cannot read.
+has_wide_character() {
+  ! is_ascii "$1" || return 1
+  capture printf '.*[\360-\364]'
+  LC_ALL=C expr "x$1" : "$captured" >/dev/null 2>&1
 }
 
 # Java resolves relative paths against the name of the current directory. That gives the wrong file if the name is not
@@ -62,10 +77,9 @@ check_directory() {
   ! { [ . -ef "${PWD:-}" ] && is_decodable "$PWD"; } || return 0
   [ -e /proc/self/cwd ] || return 0
   directory_flag=-Duser.dir=/proc/self/cwd
-  if ! name=$(readlink /proc/self/cwd 2>/dev/null); then
+  capture readlink /proc/self/cwd ||
     fail "the name of the current directory is too long for Java; change to another directory"
-  fi
-  case $name in *" (deleted)") ;; *) return 0 ;; esac
+  case $captured in *" (deleted)") ;; *) return 0 ;; esac
   for word; do
     case $word in
       ../* | -*=../*) fail "the current directory has been deleted, so Java cannot find $word; use an absolute path" ;;
@@ -78,26 +92,26 @@ check_directory() {
 # they use the path of an open file descriptor instead, which the JVM inherits.
 check_installation() {
   for folder in "$dist" "$java"; do
-    # BusyBox's grep, which has no -V, takes all but ASCII for undecodable.
+    # BusyBox, whose grep has no -V, takes all but ASCII for undecodable.
     is_decodable "$folder" || ! grep -V >/dev/null 2>&1 ||
       fail "Java cannot run from a path that is not UTF-8, such as $folder; rename the folder"
   done
   case $java in *:*) fail "Java cannot run from a path with a colon, such as $java; rename the folder" ;; esac
+  ! has_wide_character "$dist" ||
+    fail "Java cannot read libraries below a name with an emoji or another character above U+FFFF, such as $dist; \
+rename the folder"
   case $dist/ in
     *!/*) fail "Java cannot read libraries below a name that ends with \"!\", such as $dist; rename the folder" ;;
     *[[:space:]:*?\\[]*)
-      # The user may have passed a file as /dev/fd/8.
-      for descriptor in 8 9 7 6 5 4 3; do
-        [ -e /proc/self/fd/$descriptor ] || break
-      done
+      find_free_descriptor || true
       eval "exec $descriptor<\"\$dist\""
       dist=/proc/self/fd/$descriptor
       ;;
   esac
   # Without /proc, the dynamic linker does not know where the program is, and so does not find Java's libraries.
   if [ ! -e /proc/self/exe ]; then
-    origin=$(readlink -f "$java")
-    export LD_ORIGIN_PATH="${origin%/*}"
+    capture readlink -f "$java"
+    export LD_ORIGIN_PATH="${captured%/*}"
   fi
 }
 

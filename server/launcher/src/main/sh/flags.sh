@@ -27,6 +27,13 @@ libraries() {
   (cd "$dist/lib" && stat -L -c '%n %s %Y' classpath/* modules/* tools/*)
 }
 
+# Whether the file $1 has that list.
+are_libraries_as_in() {
+  capture cat "$1" 2>/dev/null || return 1
+  recorded=$captured
+  capture libraries 2>/dev/null && [ "$captured" = "$recorded" ]
+}
+
 # Prints the flags with which the server or ctl ($1) starts faster. They name a file of classes that are already parsed
 # and verified. This is the AOT cache, if "plinth train" has made one, or else the class archive, which is part of each
 # release. An AOT cache also records the hot methods.
@@ -39,7 +46,7 @@ archive_flags() {
   if user_sets -XX:SharedArchiveFile -XX:AOTCache -XX:AOTMode -XX:AOTConfiguration -Xshare:off; then
     return
   elif [ -f "$dist/lib/$1.aot" ] && ! user_sets -Xshare -XX:ArchiveClassesAtExit -XX:DumpLoadedClassList &&
-    libraries 2>/dev/null | cmp -s - "$dist/lib/$1.aot.libraries"; then
+    are_libraries_as_in "$dist/lib/$1.aot.libraries"; then
     archive="-XX:AOTCache=$dist/lib/$1.aot"
   elif [ -f "$dist/lib/$1.jsa" ]; then
     archive="-XX:SharedArchiveFile=$dist/lib/$1.jsa"
@@ -69,7 +76,7 @@ common_flags() {
 netty_flags="-Dio.netty.machineId=02:00:00:00:00:01 -Dio.netty.jfr.enabled=false"
 netty_flags="$netty_flags -Dio.netty.leakDetection.level=disabled"
 # shellcheck disable=SC2086  # split the flags into words
-! user_sets -Dio.netty. || netty_flags=$(defaults $netty_flags)
+! user_sets -Dio.netty. || { capture defaults $netty_flags && netty_flags=$captured; }
 
 # Only walio and Netty may call native code. The JVM can grant this to single modules, so these two are on the module
 # path. The server, protobuf and gRPC do not need it. They are on the class path, because not all of their jars are

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2034  # flags.sh and checks.sh use the results
+# shellcheck shell=sh disable=SC2034,SC2154  # flags.sh and checks.sh use the results, and the launcher sets captured
 # The part of the launcher that finds out how many cores and threads and how much memory this process may use. In a
 # container, that is less than the host has. Each start runs this, so it normally starts no other program.
 
@@ -77,8 +77,9 @@ find_cgroup_limits() {
 
 # The limits of setrlimit(2). Shells have different letters for the number of processes.
 find_process_limits() {
-  # shellcheck disable=SC2046,SC3045  # split the numbers into words; all shells have these options
-  set -- $(ulimit -v; ulimit -d; ulimit -H -n; ulimit -u 2>/dev/null || ulimit -p)
+  capture eval 'ulimit -v; ulimit -d; ulimit -H -n; ulimit -u 2>/dev/null || ulimit -p'
+  # shellcheck disable=SC2086  # split the numbers into words
+  set -- $captured
   if [ "$1" != unlimited ]; then
     address_mib=$(($1 >> 10)) has_unseen_limit=yes
     limit_memory $(((address_mib - jvm_address_mib > 128 ? address_mib - jvm_address_mib : 128) << 20))
@@ -89,7 +90,7 @@ find_process_limits() {
   fi
   [ "$3" = unlimited ] || files=$3
   # This limit counts all threads of the user, and does not apply to root. Counting is only worthwhile if it is low.
-  if [ "$4" != unlimited ] && [ "$4" -lt 1024 ] && [ "$(id -u)" != 0 ]; then
+  if [ "$4" != unlimited ] && [ "$4" -lt 1024 ] && capture id -u && [ "$captured" != 0 ]; then
     used=0
     for task in /proc/[0-9]*/task/*; do
       # shellcheck disable=SC3067  # all shells have -O
@@ -122,8 +123,8 @@ find_host_limits() {
   fi
   if [ -r "$1/proc/meminfo" ] && read -r key value _ <"$1/proc/meminfo"; then
     limit_memory $((value << 10))
-  elif value=$(getconf _PHYS_PAGES 2>/dev/null); then
-    limit_memory $((value * $(getconf PAGESIZE)))
+  elif capture getconf _PHYS_PAGES 2>/dev/null && value=$captured && capture getconf PAGESIZE; then
+    limit_memory $((value * captured))
   else
     limit_memory $((4096 << 20))
   fi

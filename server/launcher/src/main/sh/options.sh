@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154  # the launcher sets is_member
+# shellcheck shell=sh disable=SC2154,SC2034  # the launcher sets the inputs, and uses secrets_flag
 # The part of the launcher that reads the user's options for the JVM.
 #
 # The JVM would read three of the variables itself. But it announces them on standard error, which scripts read, and a
@@ -10,7 +10,7 @@ newline='
 java_options=
 # All options that the JVM gets, between blanks, with the contents of the files that they name.
 user_options=" "
-# Options that stay in JAVA_TOOL_OPTIONS, because every user can read a command line.
+# Options that must not be on the command line, which every user can read. They are quoted, between blanks.
 secret_options=
 
 # Sets "words" to the options in the text $1, one in each line. As for the JVM, quotes protect blanks.
@@ -60,22 +60,39 @@ is_secret() {
   return 1
 }
 
+# Adds the option $1 to "secret_options". Within quotes, a backslash would be an escape in a file of arguments.
+keep_secret() {
+  secret_options="$secret_options \"" rest=$1
+  while [ -n "$rest" ]; do
+    plain=${rest%%[\"\\]*}
+    secret_options=$secret_options$plain rest=${rest#"$plain"}
+    case $rest in
+      \"*) secret_options=$secret_options\"\'\"\'\" ;;
+      \\*) secret_options=$secret_options\"\\\" ;;
+    esac
+    rest=${rest#?}
+  done
+  secret_options=$secret_options\"
+}
+
 # Takes the option $1, which names the file of options $2. The file itself is passed on, unless it has options that are
-# left out. Then the others take its place, without secrets. $3 is as for take_options.
+# left out. Then the others take its place. $3 is as for take_options.
 take_file() {
   words=
   # Reading a pipe would leave nothing for the JVM.
-  [ ! -f "$2" ] || [ ! -r "$2" ] || split_options "$(sed -e 's/^#.*//' -e 's/[[:space:]]#.*//' <"$2")"
-  others='' is_whole=yes
+  if [ -f "$2" ] && [ -r "$2" ] && capture sed -e 's/^#.*//' -e 's/[[:space:]]#.*//' <"$2"; then
+    split_options "$captured"
+  fi
+  others='' is_whole=yes earlier_secrets=$secret_options
   for word in $words; do
     if [ "$3" != own ] && is_left_out "$word"; then
       is_whole=
     else
       user_options="$user_options$word "
-      is_secret "$word" || others=$others$word$newline
+      if is_secret "$word"; then keep_secret "$word"; else others=$others$word$newline; fi
     fi
   done
-  [ -z "$is_whole" ] || others=$1$newline
+  [ -z "$is_whole" ] || others=$1$newline secret_options=$earlier_secrets
   java_options=$java_options$others
 }
 
@@ -94,8 +111,7 @@ take_options() {
         [ "$2" = own ] || ! is_left_out "$option" || continue
         user_options="$user_options$option "
         if [ "$2" = jvm ] && is_secret "$option"; then
-          case $option in *\"*) option="'$option'" ;; *) option="\"$option\"" ;; esac
-          secret_options="$secret_options $option"
+          keep_secret "$option"
         else
           java_options=$java_options$option$newline
         fi
@@ -121,6 +137,23 @@ else
   take_options "${PLINTH_TOOL_OPTS:-}" own
 fi
 take_options "$last_options" jvm
+
+# Sets "descriptor" to a file descriptor that is not open. The user may have passed a file as /dev/fd/8.
+find_free_descriptor() {
+  for descriptor in 8 9 7 6 5 4 3; do
+    [ -e /proc/self/fd/$descriptor ] || return 0
+  done
+  return 1
+}
+
+# Puts the secret options into a pipe, and sets "secrets_flag" to the argument that makes Java read it. If that is not
+# possible, they go into JAVA_TOOL_OPTIONS, which Java prints on standard error.
+pass_secrets() {
+  secrets_flag=
+  [ -n "$secret_options" ] && [ -n "$allows_pipes" ] && [ -e /proc/self/fd/0 ] && find_free_descriptor || return 0
+  eval "command exec $descriptor<<END$newline\$secret_options${newline}END" || return 0
+  secrets_flag=@/proc/self/fd/$descriptor secret_options=
+}
 
 # Programs that a command starts get the variables back (class UserVariables).
 hide_java_variables() {

@@ -38,7 +38,8 @@ class JvmFlagsTest {
 
     private List<String> words(String command, Map<String, String> variables) throws IOException {
         String script =
-                "scripts=$1 system_root=$2 is_member=${is_member-yes}; . \"$scripts/flags.sh\"; "
+                "scripts=$1 system_root=$2 is_member=${is_member-yes}; "
+                        + "capture() { captured=$(\"$@\"); }; . \"$scripts/flags.sh\"; "
                         + command;
         Path scripts = Launcher.ofProject().resolveSibling("server/launcher/src/main/sh");
         ProcessBuilder shell =
@@ -169,6 +170,38 @@ class JvmFlagsTest {
         variables.put("is_member", "");
         assertThat(words("echo $java_options", variables))
                 .containsExactly("-Xmx1g", "-Da=it's", "-verbose");
+    }
+
+    @Test
+    void aToolGetsTheSecretsOfAFileThatAlsoHasOptionsForTheMember() throws IOException {
+        write("options", "-Xms1g -Da=b\n'-Dpassword=c d\"e\\f#g' \"-Dtoken=h'i\"");
+        String file = "-XX:VMOptionsFile=" + root.resolve("options");
+        String java = System.getProperty("java.home") + "/bin/java";
+        for (String allowsPipes : List.of("yes", "")) {
+            Map<String, String> variables =
+                    Map.of(
+                            "PLINTH_JAVA_OPTS",
+                            file,
+                            "is_member",
+                            "",
+                            "allows_pipes",
+                            allowsPipes,
+                            "java",
+                            java);
+            String start = "pass_secrets; hide_java_variables; ";
+            assertThat(words(start + "echo $java_options", variables)).containsExactly("-Da=b");
+            String shown =
+                    String.join(
+                            " ",
+                            words(
+                                    start
+                                            + "\"$java\" $secrets_flag -XshowSettings:properties -version",
+                                    variables));
+            assertThat(shown).contains(" password = c d\"e\\f#g ", " token = h'i ");
+            assertThat(shown.contains("Picked up")).isEqualTo(allowsPipes.isEmpty());
+        }
+        assertThat(words("echo $java_options $secret_options", Map.of("PLINTH_JAVA_OPTS", file)))
+                .containsExactly(file);
     }
 
     @Test
