@@ -34,6 +34,7 @@ failed() {
 # Runs a tool in the surroundings.
 run() {
   listing >"$OUT/before"
+  rm -f "$OUT/errors"
   "${wrap[@]}" "$@" 2>"$OUT/errors" || failed
 }
 
@@ -50,8 +51,10 @@ page() {
 # Starts a member in the surroundings, and waits until it serves. A background job would ignore SIGINT.
 launch() {
   listing >"$OUT/before"
-  env --default-signal "${wrap[@]}" "$@" <&0 >"$OUT/errors" 2>&1 &
+  env --default-signal "${wrap[@]}" "$@" <&0 >"$OUT/log" 2>&1 &
   member=$!
+  # A tool that runs meanwhile replaces this link, and leaves the log alone.
+  ln -sf log "$OUT/errors"
   until [[ $(page /health) == *'"health":"true"'* ]]; do
     kill -0 "$member" 2>/dev/null || failed
     sleep 0.2
@@ -76,7 +79,7 @@ stop() {
   kill "-${1:-TERM}" "$member"
   wait "$member" 2>/dev/null || echo "ended with $?"
   member=
-  grep -av '^{' "$OUT/errors" || true
+  grep -av '^{' "$OUT/log" || true
 }
 
 # etcd's own client, outside of the surroundings.

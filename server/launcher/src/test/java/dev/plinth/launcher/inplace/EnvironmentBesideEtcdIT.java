@@ -197,6 +197,10 @@ class EnvironmentBesideEtcdIT extends BesideEtcd {
                         "a password stays off the command line",
                         "export JAVA_TOOL_OPTIONS=-Djavax.net.ssl.trustStorePassword=hidden; serve; ! grep -q hidden /proc/$member/cmdline"),
                 new Scenario(
+                        "a tool prints no password",
+                        "echo -Xms1g -Dtoken=b >$OUT/options; export JAVA_TOOL_OPTIONS=\"-Dpassword=a -XX:VMOptionsFile=$OUT/options\"\n"
+                                + get),
+                new Scenario(
                         "the variables of a program under a lock",
                         """
                         export JAVA_TOOL_OPTIONS='-verbose:gc -Da="b c"' value=1 home=2 command=3 flags=4 java=5 name=$'\\xe9\\n'

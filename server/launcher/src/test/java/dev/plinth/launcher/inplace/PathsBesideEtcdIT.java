@@ -21,10 +21,12 @@ class PathsBesideEtcdIT extends BesideEtcd {
                             "member",
                             START
                                     + """
-                                    flags=(--data-dir "$dir/new/data/" --wal-dir "${wal:-$dir}/wal")
+                                    flags=(--data-dir "${data:-$dir}/new/data/" --wal-dir "${wal:-$dir}/wal")
                                     flags+=(--listen-client-urls "$URL,$SECURE_URL" --cert-file "$dir/$CERT" --key-file "$dir/$KEY"
                                       --trusted-ca-file "$dir/$CA" --client-crl-file "$dir/revoked.pem")
-                                    [[ $dir == *,* ]] || flags+=(--log-outputs "stderr,$dir/log"
+                                    # The log's relative path is a URL.
+                                    [[ $dir == /* ]] && log=$dir/log || log=${dir//%/%25}/log
+                                    [[ $dir == *,* ]] || flags+=(--log-outputs "stderr,$log"
                                       --auth-token "jwt,sign-method=HS256,priv-key=$dir/$KEY")
                                     serve "${flags[@]}"
                                     URL=$SECURE_URL client --cacert "$FILES/$CA" --cert "$FILES/$CERT" --key "$FILES/$KEY" put key value
@@ -44,7 +46,7 @@ class PathsBesideEtcdIT extends BesideEtcd {
                     new Scenario(
                             "util",
                             """
-                            run "$ETCDUTL" snapshot restore "$dir/snapshot.db" --data-dir "$dir/restored"
+                            run "$ETCDUTL" snapshot restore "$dir/snapshot.db" --data-dir "${data:-$dir}/restored"
                             (cd "$WORK" && find . -name db -o -name '*.wal' | sort)
                             """));
 
@@ -89,18 +91,23 @@ class PathsBesideEtcdIT extends BesideEtcd {
                 folder(
                         "unreadable current directory",
                         "fill a; cd a; chmod 300 .; dir=. wal=$WORK; as_nobody"));
+        // etcd makes the path of a folder absolute to see whether it can write there.
         all.add(
                 folder(
                         "current directory in a closed one",
-                        "fill a/b; cd a/b; chmod 0 ..; dir=.; as_nobody"));
+                        "fill a/b; cd a/b; chmod 0 ..; dir=. data=$WORK wal=$WORK; as_nobody"));
         all.add(
                 folder(
                         "closed current directory",
                         "dir=$WORK/a; fill a; mkdir b; cd b; chmod 0 .; as_nobody"));
+        // The launcher's shell warns before its first line runs, so etcd gets that one line too.
         all.add(
                 folder(
                         "deleted current directory",
-                        "dir=$WORK/a; fill a; mkdir b; cd b; rmdir ../b"));
+                        """
+                        dir=$WORK/a; fill a; mkdir b; cd b; rmdir ../b
+                        [ -n "$PLINTH" ] || wrap+=(sh -c 'exec "$@"' sh)
+                        """));
         return all;
     }
 
@@ -112,6 +119,7 @@ class PathsBesideEtcdIT extends BesideEtcd {
                         "data-dir=$dir/data",
                         "wal-dir=$dir/wal",
                         "log-outputs=$dir/log",
+                        "log-outputs=log,donn%E9es/log",
                         "client-crl-file=$dir/revoked.pem",
                         "auth-token=jwt,sign-method=HS256,priv-key=$dir/$KEY",
                         "peer-cert-file=$dir/$CERT --peer-key-file=$dir/$KEY")) {
@@ -174,12 +182,33 @@ class PathsBesideEtcdIT extends BesideEtcd {
                                 + use
                                 + "; ls a; test -s elsewhere"),
                 new Scenario(
+                        "escapes in the log's path",
+                        START
+                                + """
+                                serve --log-outputs "$WORK/a%20,b%20+,file://$WORK/c%20%C3%A9"; stop
+                                serve --log-outputs "$WORK/d%20" --enable-log-rotation; stop
+                                ls -Q
+                                """),
+                new Scenario(
                         "socket with an unusual name",
                         START
                                 + """
                                 serve --listen-client-urls "$URL,unix://größe:0"
                                 run_quiet $ETCDCTL --endpoints unix://größe:0 --dial-timeout 30s put key value
                                 stop
+                                """),
+                new Scenario(
+                        "dots in a current directory in Latin-1",
+                        "mkdir -p "
+                                + LATIN_1
+                                + "/{cluster,data/member/snap}; cd donn*/data/member/snap\n"
+                                + """
+                                cp $FILES/snapshot.db db; echo 1 $PORT >../../../cluster/cluster
+                                for file in db ../snap/db ../../../data/member/snap/db; do
+                                  run $ETCDUTL snapshot restore $file --data-dir ../../../restored; rm -r ../../../restored
+                                  if_plinth eval 'cmp db "$(sed -n "s/.*util recover \\(.*\\) shows.*/\\1/p" $OUT/errors)/member/snap/db"'
+                                done
+                                if_plinth run $PLINTH cluster down --folder ../../../cluster >/dev/null
                                 """),
                 new Scenario(
                         "dots in a deleted current directory",
@@ -199,11 +228,19 @@ class PathsBesideEtcdIT extends BesideEtcd {
                         """);
         List<Scenario> all = new ArrayList<>();
         for (Scenario name : NAMES) {
-            String refusal = name.name().startsWith("colon") ? "colon.*rename" : "";
+            String refusal =
+                    switch (name.name()) {
+                        case "colon and comma" -> "colon.*rename";
+                        case "emoji" -> "emoji.*rename";
+                        default -> "";
+                    };
             all.add(new Scenario(name.name(), name.script(), refusal).then(use));
         }
         all.add(
                 new Scenario("colon, with another Java", "name=a:b; export without_runtime=yes")
+                        .then(use));
+        all.add(
+                new Scenario("without pipes", "name='a é'; filter SystemCallFilter=~@ipc")
                         .then(use));
         all.add(new Scenario("exclamation mark", "name='a!'", "ends with \"!\".*rename").then(use));
         all.add(new Scenario("Latin-1", "name=" + LATIN_1, NOT_UTF_8).then(use));

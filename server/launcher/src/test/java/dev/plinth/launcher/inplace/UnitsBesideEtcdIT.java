@@ -17,6 +17,9 @@ class UnitsBesideEtcdIT extends BesideEtcd {
     private static final String GET =
             "run_quiet $ETCDCTL --endpoints $TARGET --dial-timeout 30s --command-timeout 30s ";
 
+    private static final String NO_TEMPORARY_FILES =
+            "mounts 'keep $WORK; mount --rbind /tmp /tmp; mount -o remount,bind,ro /tmp; mount -t tmpfs -o ro none /dev/shm'\n";
+
     private static final List<Scenario> USES =
             List.of(
                     new Scenario("member", "serve --quota-backend-bytes 50000000; exercise; stop"),
@@ -44,10 +47,7 @@ class UnitsBesideEtcdIT extends BesideEtcd {
                     new Scenario(
                             "SystemCallFilter without hints",
                             "filter 'SystemCallFilter=~fadvise64 sync_file_range getpriority sched_getattr'"),
-                    new Scenario(
-                            "SystemCallFilter=~@ipc",
-                            "filter SystemCallFilter=~@ipc",
-                            "pipes.*SystemCallFilter"),
+                    new Scenario("SystemCallFilter=~@ipc", "filter SystemCallFilter=~@ipc"),
                     new Scenario(
                             "MemoryDenyWriteExecute",
                             "filter MemoryDenyWriteExecute=yes",
@@ -109,6 +109,19 @@ class UnitsBesideEtcdIT extends BesideEtcd {
                                     + USES.getLast().script()
                                     + "run $ETCDUTL snapshot restore $FILES/snapshot.db --data-dir data"),
                     new Scenario(
+                            "@ipc fails, and only TMPDIR is writable",
+                            NO_TEMPORARY_FILES
+                                    + "export TMPDIR=$WORK; filter SystemCallFilter=~@ipc SystemCallErrorNumber=EPERM\n"
+                                    + GET
+                                    + "get key; ls"),
+                    new Scenario(
+                            "@ipc is forbidden, and nothing is writable",
+                            NO_TEMPORARY_FILES
+                                    + "unset TMPDIR; filter SystemCallFilter=~@ipc\n"
+                                    + GET
+                                    + "get key",
+                            "TMPDIR.*pipes.*SystemCallFilter"),
+                    new Scenario(
                             "another processor",
                             "echo ppc64le >$OUT/arch; mounts 'mount -t tmpfs none /proc/sys/kernel; cp $OUT/arch /proc/sys/kernel'; "
                                     + GET
@@ -144,10 +157,11 @@ class UnitsBesideEtcdIT extends BesideEtcd {
                             "serve; for signal in "
                                     + HARMLESS
                                     + "; do kill -$signal $member; done; client put key value; stop | head -1"),
+                    // The shell must not fork, because it blocks all signals while it does.
                     new Scenario(
                             "harmless signals to ctl, and its program's signals",
                             GET
-                                    + "lock $PORT -- sh -c 'for signal in $0; do kill -$signal $PPID; done; grep ^Sig[IB] /proc/$$/status' \""
+                                    + "lock $PORT -- sh -c 'for signal in $0; do kill -$signal $PPID; done; exec grep ^Sig[IB] /proc/self/status' \""
                                     + HARMLESS
                                     + "\" | sed 's/\\t.*\\(.......\\)$/ \\1/'"),
                     new Scenario("SIGHUP", "serve; stop HUP"),
