@@ -30,6 +30,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
@@ -74,7 +75,8 @@ class OlderVersionsIT {
         int peer = LoopbackPorts.free();
         try (ServerProcess etcd = ServerProcess.etcd(dir.resolve("etcd"), flags(etcdPeer));
                 ServerProcess plinth =
-                        ServerProcess.plinth(
+                        ServerProcess.plinthIn(
+                                Sizes.of(ServerProcess.WITHOUT_WARM_UP, Map.of()),
                                 dir.resolve("plinth"),
                                 flags(peer, "--compat-version=" + version))) {
             assumeTrue(Http.get(etcd, "/version").contains("\"etcdserver\":\"3.5."));
@@ -110,10 +112,25 @@ class OlderVersionsIT {
 
     private void compareCalls(ServerProcess etcd, ServerProcess plinth) throws Exception {
         RandomJsonCalls calls = new RandomJsonCalls(new SplittableRandom(SEED));
+        boolean isHashFrozen = false;
         for (int i = 0; i < Sizes.of(300, 5000) && differences.size() < 20; i++) {
             RandomJsonCalls.Call call = calls.next();
-            HttpResponse<String> wanted = send(etcd, "POST", call.path(), call.body());
+            boolean hasRevision = call.body().contains("revision");
+            // After a compaction to 0, etcd takes the hash of that revision for the current one.
+            // Plinth does not copy this bug, so etcd is asked for the current revision by number.
+            String body =
+                    isHashFrozen && call.path().endsWith("/hashkv") && !hasRevision
+                            ? "{\"revision\":%s}".formatted(revisionOf(etcd))
+                            : call.body();
+            HttpResponse<String> wanted = send(etcd, "POST", call.path(), body);
             HttpResponse<String> got = send(plinth, "POST", call.path(), call.body());
+            isHashFrozen |=
+                    call.path().endsWith("/compaction")
+                            && !hasRevision
+                            && wanted.statusCode() == 200;
+            if (hasTwoFaults(call, wanted, got)) {
+                continue;
+            }
             JsonElement expected =
                     asReleased(JsonParser.parseString(wanted.body()).getAsJsonObject());
             if (wanted.statusCode() != got.statusCode()
@@ -133,6 +150,21 @@ class OlderVersionsIT {
                                         got.body()));
             }
         }
+    }
+
+    private static String revisionOf(ServerProcess server) {
+        String response = Http.post(server, "/v3/kv/range", "{\"key\":\"YQ==\"}");
+        return JsonComparison.at(JsonParser.parseString(response), "header.revision").getAsString();
+    }
+
+    /**
+     * If a transaction's put lacks both its key and its lease, 3.5 names the key and 3.7 the lease.
+     */
+    private static boolean hasTwoFaults(
+            RandomJsonCalls.Call call, HttpResponse<String> wanted, HttpResponse<String> got) {
+        return call.path().endsWith("/txn")
+                && wanted.body().contains("etcdserver: key not found")
+                && got.body().contains("etcdserver: requested lease not found");
     }
 
     /** Debian builds 3.5 with a later gateway, whose errors lack a field of etcd's own releases. */

@@ -83,7 +83,10 @@ final class RandomJsonCalls {
             // others.
             case "ID", "TTL", "perm", "options" -> true;
             case "key", "name", "user", "role" -> random.nextInt(10) > 0;
-            case "lease", "keys_only", "range_end", "success", "failure" -> random.nextBoolean();
+            // An election without a lease would get one with a random ID, too.
+            case "lease" ->
+                    field.getContainingType().getName().equals("LeaderKey") || random.nextBoolean();
+            case "keys_only", "range_end", "success", "failure" -> random.nextBoolean();
             default -> !UNSET.contains(field.getName()) && random.nextInt(6) == 0;
         };
     }
