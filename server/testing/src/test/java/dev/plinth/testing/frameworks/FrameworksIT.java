@@ -49,12 +49,10 @@ class FrameworksIT {
         List<Project> projects =
                 isSlice ? slice() : all().filter(each -> each.name().matches(CHOSEN)).toList();
         assertThat(projects).isNotEmpty();
-        List<Project> controls =
-                projects.stream().map(Project::framework).distinct().map(Project::control).toList();
+        Stream<Project> controls =
+                projects.stream().map(Project::framework).distinct().map(Project::control);
         try (Maven maven = new Maven(folder)) {
-            boolean isReady = maven.test(controls, LIMIT);
-            assertThat(isReady).as(maven.output()).isTrue();
-            boolean hasRun = maven.test(projects, LIMIT);
+            boolean hasRun = maven.test(Stream.concat(controls, projects.stream()).toList(), LIMIT);
             System.out.println(maven.output());
             assertThat(hasRun).as(maven.output()).isTrue();
         }
