@@ -3,6 +3,7 @@ package dev.plinth.tools.backup;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.StoredCatalog;
+import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.server.shared.observe.SafeText;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -53,7 +54,7 @@ public final class RestoredAccess {
 
     /** Operators move the old data directory aside, usually by adding a suffix to its name. */
     private static List<String> ofMovedDirectory(Path data) {
-        Path absolute = data.toAbsolutePath().normalize();
+        Path absolute = AbsolutePath.of(data);
         String own = String.valueOf(absolute.getFileName());
         for (String sibling : namesIn(absolute.resolveSibling(""))) {
             if (!sibling.startsWith(own) || sibling.equals(own)) {
