@@ -7,6 +7,7 @@ import dev.plinth.raft.ConfChange;
 import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.Message;
 import dev.plinth.server.replication.consensus.MessageReceiver;
+import dev.plinth.server.replication.consensus.RaftLoop;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberJson;
@@ -262,6 +263,21 @@ class RestSimulationTest {
             assertThat(agree(groups.get(i))).isTrue();
             assertThat(leader(groups.get(i)).member().raftTerm()).isEqualTo(terms.get(i) + 1);
         }
+    }
+
+    @Test
+    void lateTickIsNotFollowedByAnotherAtOnce() {
+        start(3, 1, 1);
+        SimulatedReplica leader = leader(groups.getFirst());
+        assertDone(leader.put(), SECOND);
+        leader.isHung = true;
+        net.run(350 * MILLI);
+
+        RaftLoop loop = leader.consensus().raftLoop();
+        assertThat(loop.idleNanosMax()).isLessThan(-100 * MILLI);
+        assertThat(loop.doWork()).isPositive();
+
+        assertThat(loop.idleNanosMax()).isEqualTo(100 * MILLI);
     }
 
     @Test

@@ -385,8 +385,13 @@ public final class RaftLoop implements Agent {
         revocations.forgetUpTo(applied.get());
         shortcuts = node.shortcutStatus();
         rest.tick();
-        // After a stall, skip the missed ticks. Running them all at once would start an election.
-        nextTickNanos = Math.max(nextTickNanos + tickNanos, now);
+        nextTickNanos += tickNanos;
+        if (now - nextTickNanos >= 0) {
+            // After a stall, skip the missed ticks. Running them all at once would start an
+            // election. One of many groups does not even make up for the last one: they are late
+            // because the processor is short, and two heartbeats in a row would only add to that.
+            nextTickNanos = rest.isAllowed() ? now + tickNanos : now;
+        }
     }
 
     private int askForReads(long now) {
