@@ -11,6 +11,7 @@ import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.clients.call.OtherStores;
+import dev.plinth.server.clients.call.SlowCalls;
 import dev.plinth.server.insight.InsightProvider;
 import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.config.ListenUrl;
@@ -52,6 +53,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     private final Runnable stopThreads;
     private final ReplicaFolders folders;
     private final WarningLimit warnings;
+    private final SlowCalls.SharedLimit slowCalls = new SlowCalls.SharedLimit();
     private final SharedWatchdog watchdog;
 
     /** The keyspaces whose files a replica has open, or that a method is changing. */
@@ -253,6 +255,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         boolean hasStarted = false;
         try {
             RunningReplica replica = start(keyspace, life, parts);
+            slowCalls.add(replica.services().measurements().slowCalls());
             running.put(clusterId, replica);
             // In case that has happened during the start.
             replica.mainVersionChanged();

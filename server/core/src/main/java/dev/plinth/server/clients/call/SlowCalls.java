@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -45,6 +46,12 @@ public final class SlowCalls {
     /** For calls that have spent most of their time waiting for their turn. */
     static final int HELD_BACK_PER_SECOND_MAX = 5;
 
+    /** For all stores that have one {@link SharedLimit}. */
+    static final int SHARED_CALLS_PER_SECOND_MAX = 20;
+
+    /** For each of them, so that one with a flood leaves lines to the others. */
+    static final int SHARING_STORE_CALLS_PER_SECOND_MAX = 5;
+
     private static final long SECOND_NANOS = 1_000_000_000L;
     private static final long TRACE_NANOS = 100_000_000L;
 
@@ -65,6 +72,24 @@ public final class SlowCalls {
     private final Allowance warnings;
     private final Allowance heldBack = new Allowance(HELD_BACK_PER_SECOND_MAX, 1);
     private volatile @Nullable CallRecord record;
+
+    /** Whether a slow call that ends at a given time may be logged at all. */
+    private volatile LongPredicate isWithinShare = _ -> true;
+
+    /**
+     * Limits the logged calls of a member's keyspaces together. When the member is overloaded, the
+     * calls of all of them are slow, and their own limits add up to thousands of lines a second.
+     */
+    public static final class SharedLimit {
+        private final Allowance calls =
+                new Allowance(SHARED_CALLS_PER_SECOND_MAX, LINES_IN_A_ROW_MAX);
+
+        /** Puts a store under this limit. */
+        public void add(SlowCalls store) {
+            Allowance own = new Allowance(SHARING_STORE_CALLS_PER_SECOND_MAX, LINES_IN_A_ROW_MAX);
+            store.isWithinShare = now -> own.take(now) && calls.take(now);
+        }
+    }
 
     /** Counts the lines of one kind. */
     private static final class Allowance {
@@ -135,7 +160,9 @@ public final class SlowCalls {
             causes.ended(startNanos, readableNanos, foundNanos, now, status.isOk());
         }
         boolean isSlow = nanos > Math.min(TRACE_NANOS, thresholdNanos);
-        if (!isSlow || (waitedNanos > nanos / 2 && !heldBack.take(now))) {
+        if (!isSlow
+                || (waitedNanos > nanos / 2 && !heldBack.take(now))
+                || !isWithinShare.test(now)) {
             return;
         }
         boolean isTraced = nanos > TRACE_NANOS && traces.take(now);

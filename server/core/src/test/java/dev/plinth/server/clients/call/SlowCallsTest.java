@@ -124,6 +124,38 @@ class SlowCallsTest {
     }
 
     @Test
+    void manyStoresLogOnlyAFewCallsTogether() {
+        SlowCalls.SharedLimit limit = new SlowCalls.SharedLimit();
+        FakeCall call = new FakeCall(KVGrpc.getPutMethod());
+        for (now = 1000 * MILLI; now < 2000 * MILLI; now += 10 * MILLI) {
+            storeUnder(limit).responded(call, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
+        }
+        assertThat(log.text().lines()).hasSize(SlowCalls.SHARED_CALLS_PER_SECOND_MAX);
+    }
+
+    @Test
+    void storeWithAFloodLeavesSharedLinesToOthers() {
+        SlowCalls.SharedLimit limit = new SlowCalls.SharedLimit();
+        SlowCalls flooded = storeUnder(limit);
+        FakeCall put = new FakeCall(KVGrpc.getPutMethod());
+        for (now = 1000 * MILLI; now < 1990 * MILLI; now += MILLI) {
+            flooded.responded(put, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
+        }
+        assertThat(log.text().lines()).hasSize(SlowCalls.SHARING_STORE_CALLS_PER_SECOND_MAX);
+
+        FakeCall txn = new FakeCall(KVGrpc.getTxnMethod());
+        storeUnder(limit).responded(txn, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
+        assertThat(log.text()).contains("] transaction");
+    }
+
+    private SlowCalls storeUnder(SlowCalls.SharedLimit limit) {
+        SlowCalls store =
+                new SlowCalls(TestClock.ofNanos(() -> now), 300 * MILLI, new Metrics(), log.log());
+        limit.add(store);
+        return store;
+    }
+
+    @Test
     void lowThresholdShowsAWholeBurst() {
         SlowCalls all = new SlowCalls(TestClock.ofNanos(() -> now), 1, new Metrics(), log.log());
         FakeCall call = new FakeCall(KVGrpc.getPutMethod());
