@@ -62,6 +62,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     /** File descriptors that clients leave to the rest of the member, as in etcd. */
     private static final int RESERVED_FILES = 150;
 
+    private static final String STOPPING = "the member is stopping";
+
     private final ServerConfig config;
     private final Log log;
     private final SocketLoops transport;
@@ -88,7 +90,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private int ownListeners;
     private int ownHttpListeners;
 
-    private boolean isClosed;
+    private volatile boolean isClosed;
 
     private ClientPort(
             ServerConfig config,
@@ -324,32 +326,46 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         screen = next;
     }
 
+    /**
+     * Binds without the lock. Each bind waits for an event loop, and {@link #serve} must not wait
+     * for the ports of hundreds of keyspaces.
+     */
     @Override
-    public synchronized AutoCloseable listen(ListenUrl url, Router chooser, MemoryBudget memory)
+    public AutoCloseable listen(ListenUrl url, Router chooser, MemoryBudget memory)
             throws IOException {
-        String obstacle = isClosed ? "the member is stopping" : portObstacle(url.port());
+        String obstacle = isClosed ? STOPPING : portObstacle(url.port());
         if (obstacle != null) {
             throw new IOException(obstacle);
         }
-        ClientListener listener;
+        ListeningSocket socket;
         try {
-            listener =
-                    ClientListener.start(
-                            transport.bind(PortCheck.address(url, transport)),
-                            options(memory),
-                            chooser,
-                            security.of(url),
-                            /* servesHttp= */ true);
+            socket = transport.bind(PortCheck.address(url, transport));
         } catch (IOException e) {
             throw new IOException(PortCheck.failure(url, e), e);
         }
-        listeners.add(listener);
+        ClientListener listener = acceptUnlessClosed(socket, url, chooser, memory);
+        if (listener == null) {
+            socket.close();
+            throw new IOException(STOPPING);
+        }
         return () -> {
             synchronized (this) {
                 listeners.remove(listener);
             }
             listener.close();
         };
+    }
+
+    private synchronized @Nullable ClientListener acceptUnlessClosed(
+            ListeningSocket socket, ListenUrl url, Router chooser, MemoryBudget memory) {
+        if (isClosed) {
+            return null;
+        }
+        ClientListener listener =
+                ClientListener.start(
+                        socket, options(memory), chooser, security.of(url), /* servesHttp= */ true);
+        listeners.add(listener);
+        return listener;
     }
 
     /** Binding would not always tell: ports may be shared, and those for metrics open later. */
