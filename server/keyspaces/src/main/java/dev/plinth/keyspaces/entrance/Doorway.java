@@ -14,6 +14,7 @@ import dev.plinth.server.shared.observe.LineAllowance;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.tls.RemoteIdentity;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
 import io.netty.util.AttributeKey;
 import java.net.InetSocketAddress;
 import java.time.InstantSource;
@@ -22,7 +23,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -266,8 +266,11 @@ final class Doorway {
         }
 
         private void after(long seconds, Runnable task) {
-            Future<?> pending = channel.eventLoop().schedule(task, seconds, TimeUnit.SECONDS);
-            var _ = channel.closeFuture().addListener(_ -> pending.cancel(false));
+            var pending = channel.eventLoop().schedule(task, seconds, TimeUnit.SECONDS);
+            ChannelFutureListener cancel = _ -> pending.cancel(false);
+            var _ = channel.closeFuture().addListener(cancel);
+            // A connection may wait many times, and then stay open for days.
+            var _ = pending.addListener(_ -> channel.closeFuture().removeListener(cancel));
         }
 
         @Override

@@ -11,6 +11,7 @@ import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.clients.api.TestStore;
+import dev.plinth.server.clients.listener.Destination;
 import dev.plinth.server.clients.listener.Router;
 import dev.plinth.server.clients.serving.StoreServices;
 import dev.plinth.server.rpc.Meter;
@@ -26,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -144,6 +146,26 @@ class DoorwayTest {
 
         assertThat(largest.isOpen()).isFalse();
         assertThat(List.of(modest, second, third)).allMatch(EmbeddedChannel::isOpen);
+    }
+
+    @Test
+    void connectionWaitsAgainAndAgainWhileItsReplicaStarts() {
+        keyspaces.running.remove(1L);
+        keyspaces.starting.add(1L);
+        EmbeddedChannel socket = accept();
+        List<Destination> chosen = new ArrayList<>();
+        doorway.router(1).route(socket, chosen::add);
+        for (int i = 0; i < 3; i++) {
+            socket.advanceTimeBy(2, TimeUnit.SECONDS);
+            socket.runScheduledPendingTasks();
+        }
+        assertThat(chosen).isEmpty();
+
+        keyspaces.running.put(1L, replica(1));
+        socket.advanceTimeBy(2, TimeUnit.SECONDS);
+        socket.runScheduledPendingTasks();
+
+        assertThat(chosen).singleElement().extracting(Destination::methods).isNotNull();
     }
 
     @Test
