@@ -26,6 +26,10 @@ record KeyspaceSubject(
         }
         try {
             KeyspaceSubject subject = InsightCalls.decode(document, KeyspaceSubject.class);
+            if (method.endsWith("/Snapshot")) {
+                // Without an action, the line would look like that of a tenant's own snapshot.
+                return new KeyspaceSubject("DOWNLOAD", subject.keyspace, null, false);
+            }
             // Other methods ignore an action that they do not know, so it must not hide them.
             return subject.isPiece() && !method.endsWith("/Transfer")
                     ? new KeyspaceSubject(null, subject.keyspace, subject.settings, subject.force)

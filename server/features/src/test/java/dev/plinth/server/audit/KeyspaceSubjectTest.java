@@ -24,6 +24,13 @@ class KeyspaceSubjectTest {
     }
 
     @Test
+    void operatorsSnapshotIsADownloadAlsoIfItIsStreamed() {
+        AuditFields line = new AuditFields(false);
+        of("Snapshot", "{keyspace: shop, action: READ_PIECE}").describe(line);
+        assertThat(line.end()).isEqualTo("{\"action\":\"DOWNLOAD\",\"keyspace\":\"shop\"}\n");
+    }
+
+    @Test
     void piecesOfSnapshotsStayOutOfTheLogs() {
         String piece = "{\"action\":\"WRITE_PIECE\",\"data\":\"c2VjcmV0\"}";
         assertThat(of("Transfer", piece).isPiece()).isTrue();
