@@ -284,11 +284,13 @@ public final class KeyspacesCommand extends PeerMeasurement {
     private void measureRecovery(SharedCluster cluster) throws IOException, InterruptedException {
         String size = cluster.size() + " keyspaces";
         if (has(Case.KILL)) {
-            print(measureKills(cluster, size).text());
+            try (FirstWrites writes = new FirstWrites()) {
+                print(measureKills(cluster, writes, size).text());
+            }
         }
         if (has(Case.WAITING)) {
             progress("waiting");
-            double slowest = seconds(cluster.restartForFewClients(), 100);
+            double slowest = cluster.restartForFewClients().toNanos() / NANOS_PER_SECOND;
             print(
                     new Report("restart with " + size + " and few clients", server, "")
                             .atMost("from their member's readiness to a put, s", slowest, 3)
@@ -308,13 +310,13 @@ public final class KeyspacesCommand extends PeerMeasurement {
         }
     }
 
-    private Report measureKills(SharedCluster cluster, String size)
+    private Report measureKills(SharedCluster cluster, FirstWrites writes, String size)
             throws IOException, InterruptedException {
         Report report = new Report("kill -9 until all accept writes, s", server, "");
         List<Latencies> all = new ArrayList<>();
         while (all.size() < kills) {
             progress("kill " + (all.size() + 1) + " of " + kills);
-            SharedCluster.Failover failover = cluster.killMember();
+            SharedCluster.Failover failover = cluster.killMember(writes);
             all.add(failover.times());
             progress(
                     String.format(

@@ -11,6 +11,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
 
 /** A running cluster and its keyspaces, which are numbered from 0. Each has a port. */
@@ -19,6 +22,12 @@ final class SharedCluster implements AutoCloseable {
 
     /** Longer than a keyspace needs to store its last put and to come to rest. */
     private static final Duration REST = Duration.ofSeconds(6);
+
+    /** A member that has restarted gets its share of the leaders after half a minute. */
+    private static final Duration SPREADING_LIMIT = Duration.ofSeconds(90);
+
+    /** So many leaders too many are gone within one {@link #REST}, if they move at all. */
+    private static final int SURPLUS_LEADERS_MAX = 32;
 
     private static final int WAITING_CLIENTS = 4;
 
@@ -114,10 +123,10 @@ final class SharedCluster implements AutoCloseable {
     }
 
     /**
-     * The same with clients for only a few keyspaces, all at one member. Their times count from
-     * when that member is ready.
+     * The same with clients for only a few keyspaces, all at one member. Returns the time from when
+     * that member is ready until the last of them has put; zero if they all were earlier.
      */
-    Latencies restartForFewClients() throws IOException, InterruptedException {
+    Duration restartForFewClients() throws IOException, InterruptedException {
         // They are far apart, so some are late in any order in which the members may start them.
         List<String> few =
                 IntStream.rangeClosed(1, WAITING_CLIENTS)
@@ -129,8 +138,18 @@ final class SharedCluster implements AutoCloseable {
             for (PeerProcess member : members) {
                 member.startAgain();
             }
-            PeerProcess.awaitReady(members.subList(0, 1));
-            return writes.await(few, System.nanoTime(), LIMIT);
+            long begin = System.nanoTime();
+            FutureTask<Latencies> puts = new FutureTask<>(() -> writes.await(few, begin, LIMIT));
+            Thread.startVirtualThread(puts);
+            try {
+                PeerProcess.awaitReady(members.subList(0, 1));
+                long readyNanos = System.nanoTime() - begin;
+                return Duration.ofNanos(Math.max(0, puts.get().slowestNanos() - readyNanos));
+            } catch (ExecutionException e) {
+                throw new IOException(Objects.requireNonNullElse(e.getCause(), e).getMessage(), e);
+            } finally {
+                puts.cancel(true);
+            }
         }
     }
 
@@ -143,34 +162,51 @@ final class SharedCluster implements AutoCloseable {
         }
         PeerProcess.awaitReady(members);
         for (int member = 0; member < members.size(); member++) {
-            var _ = writes.await(endpointsAt(member), System.nanoTime(), LIMIT);
+            writes.connect(endpointsAt(member), LIMIT);
         }
+    }
+
+    /**
+     * Returns how many keyspaces each member leads, once they are at rest. Without this wait, a
+     * kill would meet the transfers to the member that the last kill has restarted.
+     */
+    private List<Long> settledLeaderships() throws IOException, InterruptedException {
+        long end = System.nanoTime() + SPREADING_LIMIT.toNanos();
+        while (Collections.max(leaderships()) > size() / members.size() + SURPLUS_LEADERS_MAX
+                && end - System.nanoTime() > 0) {
+            PeerMeasurement.runFor(REST);
+        }
+        PeerMeasurement.runFor(REST);
+        return leaderships();
+    }
+
+    private List<Long> leaderships() throws IOException {
+        List<Long> leaderships = new ArrayList<>();
+        for (Operator operator : operators) {
+            leaderships.add(operator.leaderships());
+        }
+        return leaderships;
     }
 
     /**
      * Kills the member that leads the most keyspaces, and leaves it down until the next
      * measurement. The clients are at the other members.
+     *
+     * @param writes keeps their connections from one kill to the next
      */
-    Failover killMember() throws IOException, InterruptedException {
-        try (FirstWrites writes = new FirstWrites()) {
-            awaitAllReplicas(writes);
-            PeerMeasurement.runFor(REST);
-            List<Long> leaderships = new ArrayList<>();
-            for (Operator operator : operators) {
-                leaderships.add(operator.leaderships());
-            }
-            long most = Collections.max(leaderships);
-            int victim = leaderships.indexOf(most);
-            List<String> others =
-                    IntStream.range(0, size())
-                            .mapToObj(each ->
-                                    endpoint(each, victim + 1 + each % (members.size() - 1)))
-                            .toList();
-            long begin = System.nanoTime();
-            // It returns when the process is gone, so no put passes before the signal takes effect.
-            members.get(victim).kill();
-            return new Failover(most, writes.await(others, begin, LIMIT));
-        }
+    Failover killMember(FirstWrites writes) throws IOException, InterruptedException {
+        awaitAllReplicas(writes);
+        List<Long> leaderships = settledLeaderships();
+        long most = Collections.max(leaderships);
+        int victim = leaderships.indexOf(most);
+        List<String> others =
+                IntStream.range(0, size())
+                        .mapToObj(each -> endpoint(each, victim + 1 + each % (members.size() - 1)))
+                        .toList();
+        long begin = System.nanoTime();
+        // It returns when the process is gone, so no put passes before the signal takes effect.
+        members.get(victim).kill();
+        return new Failover(most, writes.await(others, begin, LIMIT));
     }
 
     @Override

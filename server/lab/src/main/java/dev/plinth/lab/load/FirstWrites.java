@@ -1,9 +1,12 @@
 package dev.plinth.lab.load;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.tools.load.Latencies;
+import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
@@ -28,6 +31,9 @@ public final class FirstWrites implements AutoCloseable {
     static final PutRequest PUT =
             PutRequest.newBuilder().setKey(ByteString.copyFromUtf8("first-write")).build();
 
+    private static final RangeRequest LOCAL_READ =
+            RangeRequest.newBuilder().setKey(PUT.getKey()).setSerializable(true).build();
+
     private static final long TICK_MILLIS = 10;
     private static final int REPEATS_PER_TICK = 10;
     private static final long AFTER_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
@@ -37,6 +43,12 @@ public final class FirstWrites implements AutoCloseable {
      * time doubles with each repetition, or members that are only busy would never catch up.
      */
     private static final long AFTER_SILENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    /**
+     * With hundreds of stores, the first silence may last this long for each. Their puts wait for
+     * each other, so earlier repetitions would be most of the load that is measured.
+     */
+    private static final long SILENCE_NANOS_PER_STORE = TimeUnit.MILLISECONDS.toNanos(2);
 
     private final LoopThread loop = new LoopThread();
 
@@ -50,7 +62,25 @@ public final class FirstWrites implements AutoCloseable {
      */
     public Latencies await(List<String> endpoints, long beginNanos, Duration limit)
             throws IOException, InterruptedException {
-        Round round = new Round(endpoints, beginNanos);
+        return await(new Round(KVGrpc.getPutMethod(), PUT, endpoints, beginNanos), limit);
+    }
+
+    /**
+     * Opens the connections, and waits until each store serves a read from its own replica. Unlike
+     * a put, that leaves an idle keyspace at rest.
+     *
+     * @throws IOException with a store's last error if it takes longer than the limit
+     */
+    public void connect(List<String> endpoints, Duration limit)
+            throws IOException, InterruptedException {
+        var _ =
+                await(
+                        new Round(
+                                KVGrpc.getRangeMethod(), LOCAL_READ, endpoints, System.nanoTime()),
+                        limit);
+    }
+
+    private Latencies await(Round round, Duration limit) throws IOException, InterruptedException {
         loop.group().execute(() -> round.waiting.forEach(Store::send));
         Future<?> ticks =
                 loop.group()
@@ -70,12 +100,22 @@ public final class FirstWrites implements AutoCloseable {
         final Queue<Store> waiting = new ArrayDeque<>();
         final Latencies times = new Latencies();
         final CompletableFuture<Latencies> complete = new CompletableFuture<>();
+        final MethodDescriptor<?, ?> method;
+        final MessageLite request;
         final long beginNanos;
+        final long silenceNanos;
         final int total;
 
-        Round(List<String> endpoints, long beginNanos) {
+        Round(
+                MethodDescriptor<?, ?> method,
+                MessageLite request,
+                List<String> endpoints,
+                long beginNanos) {
+            this.method = method;
+            this.request = request;
             this.beginNanos = beginNanos;
             this.total = endpoints.size();
+            this.silenceNanos = Math.max(AFTER_SILENCE_NANOS, total * SILENCE_NANOS_PER_STORE);
             endpoints.forEach(endpoint -> waiting.add(new Store(this, endpoint)));
         }
 
@@ -97,7 +137,8 @@ public final class FirstWrites implements AutoCloseable {
             return (total - times.count())
                     + " of "
                     + total
-                    + " stores have acknowledged no put"
+                    + " stores have served no "
+                    + method.getBareMethodName()
                     + waiting.stream()
                             .filter(store -> !store.isDone)
                             .findFirst()
@@ -110,13 +151,14 @@ public final class FirstWrites implements AutoCloseable {
         final Round round;
         final String endpoint;
         long dueNanos;
-        long patienceNanos = AFTER_SILENCE_NANOS;
+        long patienceNanos;
         boolean isDone;
         String lastError = "no response";
 
         Store(Round round, String endpoint) {
             this.round = round;
             this.endpoint = endpoint;
+            this.patienceNanos = round.silenceNanos;
         }
 
         void send() {
@@ -130,7 +172,7 @@ public final class FirstWrites implements AutoCloseable {
                 return;
             }
             patienceNanos *= 2;
-            connection.call(KVGrpc.getPutMethod(), PUT, this);
+            connection.call(round.method, round.request, this);
         }
 
         @Override
@@ -142,7 +184,7 @@ public final class FirstWrites implements AutoCloseable {
         public void ended(Status status) {
             if (!status.isOk()) {
                 lastError = LoadHeaderCodec.text(status);
-                patienceNanos = AFTER_SILENCE_NANOS;
+                patienceNanos = round.silenceNanos;
                 dueNanos = System.nanoTime() + AFTER_FAILURE_NANOS;
             } else if (!isDone) {
                 isDone = true;
