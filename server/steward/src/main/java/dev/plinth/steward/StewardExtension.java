@@ -47,9 +47,6 @@ final class StewardExtension implements MemberExtension {
     private static final int REQUEST_BYTES_MAX = 64 << 10;
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
 
-    /** How soon the steward of a busy keyspace learns of damage, whatever the autopilot's pace. */
-    private static final long LOOK_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
-
     private final ServerConfig config;
     private final Stewardship stewardship;
 
@@ -172,17 +169,7 @@ final class StewardExtension implements MemberExtension {
 
         @Override
         public void start(RunningMember replica) {
-            KeyspaceSteward made = Objects.requireNonNull(own);
-            Scrub scrub = made.staff().scrub();
-            if (scrub != null) {
-                replica.opened().parts().onClose("scrub's files", scrub);
-                keyspace.leaveRepairToExtension();
-            }
-            if (made.staff().steward().hasDuties()) {
-                Runnable waker = replica.run(made);
-                made.staff().steward().wakeWith(waker);
-                keyspace.every(Math.min(config.steward().intervalNanos(), LOOK_NANOS_MAX), waker);
-            }
+            Objects.requireNonNull(own).start(replica, keyspace);
         }
 
         @Override

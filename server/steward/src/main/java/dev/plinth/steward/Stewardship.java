@@ -271,7 +271,9 @@ public final class Stewardship {
         Supplier<Report> reports = reports(controls, steward, autopilot);
         Overview overview = new Overview(controls::look, reports, peers);
         return new KeyspaceSteward(
-                new Staff(steward, new Routes(reports, null, null), overview, scrub, null), duties);
+                new Staff(steward, new Routes(reports, null, null), overview, scrub, null),
+                duties,
+                intervalNanos);
     }
 
     private static Duty inTurns(Duty duty, DiskTurns.Turn turn, OpenedMember store) {

@@ -9,10 +9,12 @@ import dev.plinth.server.shared.config.BackupConfig;
 import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.walio.io.Clock;
 import java.security.SecureRandom;
+import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -22,6 +24,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -30,15 +33,28 @@ import org.jspecify.annotations.Nullable;
  * What the backups of a member's keyspaces share: the target's connections, threads and memory. It
  * exists from the first keyspace on. Any thread.
  */
-final class SharedBackups implements AutoCloseable {
+public final class SharedBackups implements AutoCloseable {
+
+    /** Runs the steps of the backups: pools in a server, and events in the simulator. */
+    public interface Threads extends AutoCloseable {
+        Executor uploads();
+
+        Executor upkeep();
+
+        /** Runs a short task later. */
+        Future<?> after(long nanos, Runnable task);
+
+        /** Waits for a result that steps complete. */
+        void await(Future<?> result, long nanos)
+                throws InterruptedException, ExecutionException, TimeoutException;
+
+        @Override
+        void close();
+    }
 
     private static final int COPIES_AT_ONCE = 8;
     private static final int NAMED_MAX = 100;
 
-    /** An upload holds a few MiB for a moment, so a small heap allows fewer at a time. */
-    private static final long HEAP_BYTES_PER_THREAD = 32 << 20;
-
-    private static final long IDLE_SECONDS = 10;
     private static final long STOP_NANOS = TimeUnit.SECONDS.toNanos(4);
 
     private final Target target;
@@ -47,14 +63,13 @@ final class SharedBackups implements AutoCloseable {
     private final Clock clock;
     private final Backup.Shared shared;
     private final JournalPool journals;
-    private final ThreadPoolExecutor uploads;
-    private final ThreadPoolExecutor upkeep;
-    private final ScheduledThreadPoolExecutor alarms;
-    private final SecureRandom random = new SecureRandom();
+    private final Threads threads;
+    private final RandomGenerator random;
     private final BackupLane watching;
 
-    /** With the names of their keyspaces. */
-    private final Map<KeyspaceBackup, String> running = new ConcurrentHashMap<>();
+    /** With the names of their keyspaces. They keep their order, so that a simulation repeats. */
+    private final Map<KeyspaceBackup, String> running =
+            Collections.synchronizedMap(new LinkedHashMap<>());
 
     /** Until then, a replica that stops does not wait for the target, since another has in vain. */
     private volatile long patientFromNanos;
@@ -69,6 +84,22 @@ final class SharedBackups implements AutoCloseable {
             Schedule.Pace pace,
             Clock clock,
             Metrics metrics) {
+        this(settings, target, archives, pace, clock, metrics, new Pools(), new SecureRandom());
+    }
+
+    /**
+     * @param threads are closed with this
+     * @param random must be safe for these threads
+     */
+    public SharedBackups(
+            BackupConfig settings,
+            Target target,
+            Function<Target, Archive> archives,
+            Schedule.Pace pace,
+            Clock clock,
+            Metrics metrics,
+            Threads threads,
+            RandomGenerator random) {
         this.target = target;
         this.archives = archives;
         this.schedule = Schedule.of(settings, pace.forKeyspace());
@@ -76,18 +107,15 @@ final class SharedBackups implements AutoCloseable {
         this.shared = new Backup.Shared(archives.apply(target), new Semaphore(COPIES_AT_ONCE));
         this.journals = new JournalPool(settings.bufferBytes(), clock);
         this.patientFromNanos = clock.monotonicNanos();
-        int threads = Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_THREAD, 4, 32);
-        this.uploads = pool("changes", threads);
-        this.upkeep = pool("copies", Math.max(2, threads / 4));
-        this.alarms = new ScheduledThreadPoolExecutor(1, threads("alarm"));
-        alarms.setRemoveOnCancelPolicy(true);
-        TargetWatch watch = new TargetWatch(target.within(Archive.KEYSPACES), clock);
+        this.threads = threads;
+        this.random = random;
+        TargetWatch watch = new TargetWatch(target.within(Archive.KEYSPACES), pace, clock);
         this.watching =
                 new BackupLane(
-                        upkeep,
-                        this::after,
+                        threads.upkeep(),
+                        threads::after,
                         () -> {
-                            watch.turn(Map.copyOf(running));
+                            watch.turn(running());
                             return pace.checkNanos();
                         });
         watching.wake();
@@ -100,7 +128,7 @@ final class SharedBackups implements AutoCloseable {
                 "Keyspaces whose backup this member makes.",
                 () ->
                         (double)
-                                running.keySet().stream()
+                                running().keySet().stream()
                                         .filter(each -> each.backup().context().member().leads())
                                         .count());
         metrics.gauges(
@@ -118,12 +146,14 @@ final class SharedBackups implements AutoCloseable {
                 () -> (double) progress().filter(each -> !each.problems.isEmpty()).count());
     }
 
-    private Future<?> after(long nanos, Runnable task) {
-        return alarms.schedule(task, nanos, TimeUnit.NANOSECONDS);
+    private Map<KeyspaceBackup, String> running() {
+        synchronized (running) {
+            return new LinkedHashMap<>(running);
+        }
     }
 
     private Map<String, Double> inTrouble() {
-        return running.entrySet().stream()
+        return running().entrySet().stream()
                 .filter(each -> each.getKey().backup().context().progress().isInTrouble())
                 .map(Map.Entry::getValue)
                 .distinct()
@@ -133,28 +163,11 @@ final class SharedBackups implements AutoCloseable {
     }
 
     private Stream<Progress> progress() {
-        return running.keySet().stream().map(each -> each.backup().context().progress());
-    }
-
-    private static ThreadFactory threads(String name) {
-        return Thread.ofPlatform().daemon().name("shared-backup-" + name + "-", 0).factory();
-    }
-
-    private static ThreadPoolExecutor pool(String name, int size) {
-        ThreadPoolExecutor pool =
-                new ThreadPoolExecutor(
-                        size,
-                        size,
-                        IDLE_SECONDS,
-                        TimeUnit.SECONDS,
-                        new LinkedBlockingQueue<>(),
-                        threads(name));
-        pool.allowCoreThreadTimeOut(true);
-        return pool;
+        return running().keySet().stream().map(each -> each.backup().context().progress());
     }
 
     /** The backup of one replica. */
-    MemberExtension forKeyspace(String name) {
+    public MemberExtension forKeyspace(String name) {
         return new Extension(name);
     }
 
@@ -180,7 +193,7 @@ final class SharedBackups implements AutoCloseable {
                             BackupExtension.record(replica, journal, random),
                             shared);
             KeyspaceBackup made =
-                    new KeyspaceBackup(backup, uploads, upkeep, SharedBackups.this::after);
+                    new KeyspaceBackup(backup, threads.uploads(), threads.upkeep(), threads::after);
             journals.balance();
             journal.onEntry(() -> {
                 journals.balance();
@@ -213,7 +226,7 @@ final class SharedBackups implements AutoCloseable {
         running.remove(backup);
         boolean isPatient = clock.monotonicNanos() - patientFromNanos >= 0;
         try {
-            backup.stop().get(isPatient ? STOP_NANOS : 0, TimeUnit.NANOSECONDS);
+            threads.await(backup.stop(), isPatient ? STOP_NANOS : 0);
         } catch (TimeoutException _) {
             if (isPatient) {
                 patientFromNanos = clock.monotonicNanos() + 2 * STOP_NANOS;
@@ -231,9 +244,71 @@ final class SharedBackups implements AutoCloseable {
     @Override
     public void close() {
         var _ = watching.close();
-        alarms.shutdownNow();
-        uploads.shutdownNow();
-        upkeep.shutdownNow();
+        threads.close();
         journals.close();
+    }
+
+    private static final class Pools implements Threads {
+        /** An upload holds a few MiB for a moment, so a small heap allows fewer at a time. */
+        private static final long HEAP_BYTES_PER_THREAD = 32 << 20;
+
+        private static final long IDLE_SECONDS = 10;
+
+        private final ThreadPoolExecutor uploads;
+        private final ThreadPoolExecutor upkeep;
+        private final ScheduledThreadPoolExecutor alarms;
+
+        Pools() {
+            int size = Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_THREAD, 4, 32);
+            uploads = pool("changes", size);
+            upkeep = pool("copies", Math.max(2, size / 4));
+            alarms = new ScheduledThreadPoolExecutor(1, named("alarm"));
+            alarms.setRemoveOnCancelPolicy(true);
+        }
+
+        private static ThreadFactory named(String name) {
+            return Thread.ofPlatform().daemon().name("shared-backup-" + name + "-", 0).factory();
+        }
+
+        private static ThreadPoolExecutor pool(String name, int size) {
+            ThreadPoolExecutor pool =
+                    new ThreadPoolExecutor(
+                            size,
+                            size,
+                            IDLE_SECONDS,
+                            TimeUnit.SECONDS,
+                            new LinkedBlockingQueue<>(),
+                            named(name));
+            pool.allowCoreThreadTimeOut(true);
+            return pool;
+        }
+
+        @Override
+        public Executor uploads() {
+            return uploads;
+        }
+
+        @Override
+        public Executor upkeep() {
+            return upkeep;
+        }
+
+        @Override
+        public Future<?> after(long nanos, Runnable task) {
+            return alarms.schedule(task, nanos, TimeUnit.NANOSECONDS);
+        }
+
+        @Override
+        public void await(Future<?> result, long nanos)
+                throws InterruptedException, ExecutionException, TimeoutException {
+            var _ = result.get(nanos, TimeUnit.NANOSECONDS);
+        }
+
+        @Override
+        public void close() {
+            alarms.shutdownNow();
+            uploads.shutdownNow();
+            upkeep.shutdownNow();
+        }
     }
 }

@@ -9,7 +9,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
@@ -21,15 +20,17 @@ final class TargetWatch {
     private static final String WORK = "list the target";
 
     /** A younger check is not repeated without a reason, because each request may cost money. */
-    private static final long FRESH_NANOS = TimeUnit.MINUTES.toNanos(10);
+    private static final int FRESH_BEATS = 10;
 
     /** One keyspace that keeps losing objects must not keep all others checking. */
-    private static final long SWEEP_NANOS = TimeUnit.HOURS.toNanos(1);
+    private static final int SWEEP_BEATS = 60;
 
     /** A keyspace whose last check this member still relies on. */
     private record Vouched(String name, KeyspaceBackup backup, long checkedNanos) {}
 
     private final Target keyspaces;
+    private final long freshNanos;
+    private final long sweepNanos;
     private final Clock clock;
     private Map<KeyspaceBackup, Long> seenLosses = Map.of();
     private volatile long losses;
@@ -38,10 +39,12 @@ final class TargetWatch {
     /**
      * @param keyspaces the folder that has one for each keyspace
      */
-    TargetWatch(Target keyspaces, Clock clock) {
+    TargetWatch(Target keyspaces, Schedule.Pace pace, Clock clock) {
         this.keyspaces = keyspaces;
+        this.freshNanos = FRESH_BEATS * pace.heartbeatNanos();
+        this.sweepNanos = SWEEP_BEATS * pace.heartbeatNanos();
         this.clock = clock;
-        this.sweptNanos = clock.monotonicNanos() - SWEEP_NANOS;
+        this.sweptNanos = clock.monotonicNanos() - sweepNanos;
     }
 
     /** How often any keyspace has found objects missing or unreadable, up to the last turn. */
@@ -66,7 +69,7 @@ final class TargetWatch {
         running.keySet().forEach(each -> progress(each).problems.remove(WORK));
         long now = clock.monotonicNanos();
         // What has deleted one keyspace's objects, such as a lifecycle rule, may have hit all.
-        boolean sweeps = hasNewLoss && now - sweptNanos >= SWEEP_NANOS;
+        boolean sweeps = hasNewLoss && now - sweptNanos >= sweepNanos;
         if (sweeps) {
             sweptNanos = now;
         }
@@ -74,7 +77,7 @@ final class TargetWatch {
                 .filter(each -> sweeps || !folders.contains(each.name()))
                 .forEach(each -> each.backup().checkSoon());
         vouched.stream()
-                .filter(each -> now - each.checkedNanos() >= FRESH_NANOS)
+                .filter(each -> now - each.checkedNanos() >= freshNanos)
                 // One that fails tries again by itself, and would always be the oldest.
                 .filter(each -> progress(each.backup()).problems.isEmpty())
                 .max(Comparator.comparingLong(each -> now - each.checkedNanos()))

@@ -91,6 +91,14 @@ public final class KeyspaceEngines implements ReplicaEngines {
      * @param writePath measuring it again for each replica would take too long
      */
     public KeyspaceEngines(Surroundings main, WritePath writePath, MemoryShare memory) {
+        this(main, writePath, memory, SharedDisk.LOG_BYTES_MIN);
+    }
+
+    /**
+     * @param logBytesMin what each log may take in any case. A simulation never reaches a server's
+     */
+    public KeyspaceEngines(
+            Surroundings main, WritePath writePath, MemoryShare memory, long logBytesMin) {
         options =
                 new EngineOptions(
                                 WalOptions.defaults()
@@ -122,6 +130,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
                         main.disk(),
                         main.dir().root(),
                         main.config().identity().walDir() == null ? null : main.dir().wal(),
+                        logBytesMin,
                         main.clock(),
                         main.log());
     }

@@ -33,6 +33,7 @@ final class SharedDisk {
     static final long MEASURE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final Disk disk;
+    private final long logBytesMin;
     private final Clock clock;
     private final DiskReserve data;
 
@@ -44,9 +45,17 @@ final class SharedDisk {
 
     /**
      * @param walDir null if the logs are in the data directory
+     * @param logBytesMin what each log may take, however small its quota or the free space is
      */
-    SharedDisk(Disk disk, Path dataDir, @Nullable Path walDir, Clock clock, Log log) {
+    SharedDisk(
+            Disk disk,
+            Path dataDir,
+            @Nullable Path walDir,
+            long logBytesMin,
+            Clock clock,
+            Log log) {
         this.disk = disk;
+        this.logBytesMin = logBytesMin;
         this.clock = clock;
         data = new DiskReserve(disk, dataDir, clock, log);
         logs = walDir == null ? null : new DiskReserve(disk, walDir, clock, log);
@@ -107,8 +116,7 @@ final class SharedDisk {
         @Override
         public long logBytesMax(long quotaBytes) {
             long bytes = (logs == null ? data : logs).spareBytes() / SPARE_PARTS;
-            return Math.max(
-                    LOG_BYTES_MIN, quotaBytes < 0 ? bytes : Math.min(bytes, quotaBytes / 2));
+            return Math.max(logBytesMin, quotaBytes < 0 ? bytes : Math.min(bytes, quotaBytes / 2));
         }
 
         @Override

@@ -21,7 +21,13 @@ class SharedDiskTest {
     private long now;
     private long databaseBytes = 10 * SLACK_BYTES;
     private final SharedDisk shared =
-            new SharedDisk(disk, DATA, null, TestClock.ofNanos(() -> now), QuietLog.create());
+            new SharedDisk(
+                    disk,
+                    DATA,
+                    null,
+                    SharedDisk.LOG_BYTES_MIN,
+                    TestClock.ofNanos(() -> now),
+                    QuietLog.create());
     private final SharedDisk.Share share =
             shared.join(1, new DataDir(disk, SHOP, null, QuietLog.create()), () -> databaseBytes);
 

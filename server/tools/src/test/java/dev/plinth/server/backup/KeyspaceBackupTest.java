@@ -164,7 +164,7 @@ class KeyspaceBackupTest {
 
     /** Lets a watch look each minute. The target lists the folders that it is given. */
     private TargetWatch watch(MemoryTarget folders, Map<KeyspaceBackup, String> running) {
-        TargetWatch watch = new TargetWatch(folders, site);
+        TargetWatch watch = new TargetWatch(folders, Schedule.Pace.BUCKET, site);
         new BackupLane(
                         tasks::add,
                         this::after,
