@@ -84,7 +84,7 @@ final class SharedDisk {
         private final LongSupplier dataBytes;
         private final LongSupplier logBytes;
 
-        /** The data directory without the database, whose size is always known. */
+        /** The data directory without the pages of the database, whose size is always known. */
         private volatile long otherBytes;
 
         private volatile long separateLogBytes;
@@ -164,10 +164,10 @@ final class SharedDisk {
         @Override
         public void measure() {
             measuredNanos = clock.monotonicNanos();
-            otherBytes =
-                    Math.max(
-                            0,
-                            FolderSize.of(disk, dir.root()) - FolderSize.of(disk, dir.database()));
+            // The file grows ahead of its pages, and keeps what it has grown before a crash.
+            long pageBytes =
+                    Math.min(FolderSize.of(disk, dir.database()), databaseBytes.getAsLong());
+            otherBytes = Math.max(0, FolderSize.of(disk, dir.root()) - pageBytes);
             separateLogBytes =
                     dir.wal().startsWith(dir.root()) ? 0 : FolderSize.of(disk, dir.wal());
         }

@@ -60,6 +60,15 @@ class SharedDiskTest {
     }
 
     @Test
+    void databaseIsChargedForItsWholeFile() throws IOException {
+        disk.faults().capacity(Long.MAX_VALUE);
+        disk.putDurableFile(SHOP.resolve("member/snap/db"), new byte[OTHER_BYTES]);
+        databaseBytes = OTHER_BYTES / 4;
+        share.measure();
+        assertThat(share.usedBytes()).isEqualTo(2L * OTHER_BYTES);
+    }
+
+    @Test
     void onlyTheTimerLooksAtTheFiles() {
         now += SharedDisk.MEASURE_NANOS;
         assertThat(share.mayGrow()).isFalse();
