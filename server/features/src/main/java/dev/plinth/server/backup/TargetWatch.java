@@ -78,8 +78,8 @@ final class TargetWatch {
                 .forEach(each -> each.backup().checkSoon());
         vouched.stream()
                 .filter(each -> now - each.checkedNanos() >= freshNanos)
-                // One that fails tries again by itself, and would always be the oldest.
-                .filter(each -> progress(each.backup()).problems.isEmpty())
+                // A check that fails tries again by itself, and would always be the oldest.
+                .filter(each -> !progress(each.backup()).problems.containsKey(Upkeep.CHECK))
                 .max(Comparator.comparingLong(each -> now - each.checkedNanos()))
                 .ifPresent(oldest -> oldest.backup().checkSoon());
     }

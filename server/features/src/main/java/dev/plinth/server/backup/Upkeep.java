@@ -9,6 +9,9 @@ import org.jspecify.annotations.Nullable;
 
 /** All that a leader does besides uploading changes: check, copy, merge and delete. One thread. */
 final class Upkeep {
+    /** The name of the checks among the {@link Progress#problems}. */
+    static final String CHECK = "check the target";
+
     private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -69,7 +72,7 @@ final class Upkeep {
         this.archive = archive;
         this.context = context;
         long pause = Math.min(PAUSE_NANOS_MAX, context.pace().checkNanos());
-        this.checking = new Retries("check the target", pause, context);
+        this.checking = new Retries(CHECK, pause, context);
         this.copying = new Retries("make a full copy", pause, context);
         this.merging = new Retries("merge changes", pause, context);
         // A bucket with a retention policy may refuse for days, and each request costs money.

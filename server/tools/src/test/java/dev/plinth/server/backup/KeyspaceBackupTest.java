@@ -230,6 +230,24 @@ class KeyspaceBackupTest {
     }
 
     @Test
+    void idleKeyspaceIsCheckedAlthoughItsDeletionsAreRefused() throws IOException {
+        Group shop = new Group("a");
+        shop.put("1");
+        site.target.refusesDeletions = true;
+        for (int i = 2; i < 8; i++) {
+            pass(24 * HOUR);
+            shop.put(Integer.toString(i));
+        }
+        pass(HOUR);
+        assertThat(shop.member.backup.status().problems())
+                .anyMatch(text -> text.contains("cannot delete"));
+        TargetWatch watch = watch(listing("shop"), Map.of(shop.driver, "shop"));
+        site.target.names("/parts/").forEach(site.target.objects::remove);
+        pass(12 * MINUTE);
+        assertThat(watch.losses()).isOne();
+    }
+
+    @Test
     void idleKeyspaceHasEveryLaterTime_butNotOneInAGap() throws IOException {
         Group shop = new Group("a");
         shop.put("1");
