@@ -8,6 +8,7 @@ import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.mvcc.watch.WatchRequest;
 import dev.plinth.mvcc.watch.WatchSink;
 import dev.plinth.mvcc.watch.WatchStream;
+import dev.plinth.pagestore.error.DatabaseException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -378,10 +379,21 @@ public final class SimulatedWatcher {
             if (response == null) {
                 return;
             }
-            List<Event> events =
-                    response instanceof Response.Events(WatchEvents found, var _)
-                            ? parsed(found)
-                            : List.of();
+            List<Event> events;
+            try {
+                events =
+                        response instanceof Response.Events(WatchEvents found, var _)
+                                ? parsed(found)
+                                : List.of();
+            } catch (DatabaseException.Corrupted e) {
+                if (!member.isDamageExpected()) {
+                    throw e;
+                }
+                // A server ends the stream, and its client watches elsewhere.
+                close();
+                lost();
+                return;
+            }
             lastArrival = Math.max(lastArrival + 1, time.now() + random.nextLong(ON_THE_WAY_NANOS));
             time.after(lastArrival - time.now(), () -> arrived(this, response, events));
             if (isRefusing) {

@@ -14,12 +14,13 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 
 /** Passes tasks to a thread when they are due on a member's clock. It ends with that thread. */
-final class SimulatedTimer extends AbstractExecutorService implements ScheduledExecutorService {
+public final class SimulatedTimer extends AbstractExecutorService
+        implements ScheduledExecutorService {
     private final Timeline time;
     private final SimulatedClock clock;
     private final Executor thread;
 
-    SimulatedTimer(Timeline time, SimulatedClock clock, Executor thread) {
+    public SimulatedTimer(Timeline time, SimulatedClock clock, Executor thread) {
         this.time = time;
         this.clock = clock;
         this.thread = thread;

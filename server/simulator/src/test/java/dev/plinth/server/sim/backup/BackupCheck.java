@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * Restores what a member reports, with that member's key and the code of the tools. At the end of a
  * run, it compares the keys and leases of each restore with the log.
  */
-final class BackupCheck {
+public final class BackupCheck {
     private static final RangeRequest EVERYTHING =
             RangeRequest.newBuilder()
                     .setKey(ByteString.copyFrom(new byte[1]))
@@ -71,12 +71,37 @@ final class BackupCheck {
     /** By the index of their last entry. */
     private final TreeMap<Long, List<Restored>> restored = new TreeMap<>();
 
+    /** The ID of a keyspace's group; empty for the main store. */
+    private final String cluster;
+
+    private BackupCheck(String cluster) {
+        this.cluster = cluster;
+    }
+
+    static BackupCheck ofMainStore() {
+        return new BackupCheck("");
+    }
+
+    /** For one group, whose folder also has the histories of other groups with the same name. */
+    public static BackupCheck ofKeyspace(String cluster) {
+        return new BackupCheck(cluster);
+    }
+
     /** Throws unless the reported revision can be restored. */
-    void require(int member, BackupStatus status, Archive archive) {
-        String claim = "member %d reports revision %d".formatted(member, status.revision());
+    public void require(int member, BackupStatus status, Archive archive) {
+        String claim =
+                "member %d reports revision %d%s"
+                        .formatted(
+                                member,
+                                status.revision(),
+                                cluster.isEmpty() ? "" : " of keyspace " + cluster);
         List<String> errors = new ArrayList<>();
         try {
             HistoryChoice choice = new HistoryChoice(archive);
+            if (!cluster.isEmpty()) {
+                choice.keepKeyspace(cluster);
+                choice.keepGroup(cluster);
+            }
             Goal goal = new Goal(status.revision(), Goal.ANY);
             for (HistoryChoice.Extent extent : choice.named("")) {
                 try {
@@ -125,9 +150,11 @@ final class BackupCheck {
     }
 
     /**
+     * Compares all restores so far with the log.
+     *
      * @param model has applied nothing yet
      */
-    void compareWith(CommittedLog committed, StoreModel model) {
+    public void compareWith(CommittedLog committed, StoreModel model) {
         for (CommittedLog.Committed entry : committed.all()) {
             if (entry.request() != null) {
                 var _ = model.apply(entry.request());

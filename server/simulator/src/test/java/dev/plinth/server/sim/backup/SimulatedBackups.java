@@ -32,13 +32,17 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The continuous backup of the members, in one run of three. The target has faults, wall clocks
- * jump, and a member may start with another key or none. At random moments, the revision that the
- * leader reports must be restorable. After a loss, the leader has the time of two checks to notice.
+ * The continuous backup of the members' main store. The target has faults, wall clocks jump, and a
+ * member may start with another key or none. At random moments, the revision that the leader
+ * reports must be restorable. After a loss, the leader has the time of two checks to notice.
  */
 public final class SimulatedBackups {
     private static final int ONE_RUN_IN = 3;
     private static final long STEP_NANOS_MAX = 60 * MILLI;
+
+    /** Runs with keyspaces are longer, so all steps and faults are this many times rarer. */
+    private static final int KEYSPACE_SLOWDOWN = 4;
+
     private static final long HOUR_MILLIS = 3_600_000;
 
     /** The backup of one process. */
@@ -101,7 +105,7 @@ public final class SimulatedBackups {
         }
 
         void stepLater() {
-            long pause = MILLI + random.nextLong(STEP_NANOS_MAX);
+            long pause = MILLI + random.nextLong(slowdown * STEP_NANOS_MAX);
             time.after(pause, () -> slot.call(life, () -> step(pause)));
         }
 
@@ -155,11 +159,13 @@ public final class SimulatedBackups {
     private final CommittedLog committed;
     private final RandomGenerator random;
     private final SimulatedLibraries libraries = new SimulatedLibraries();
-    private final BackupCheck check = new BackupCheck();
+    private final BackupCheck check = BackupCheck.ofMainStore();
+    private final List<KeyspaceBackups> ofKeyspaces = new ArrayList<>();
     private final List<Running> processes = new ArrayList<>();
     private final SimulatedTarget target;
     private final Schedule schedule;
     private final boolean isUsed;
+    private final int slowdown;
     private final int bufferBytes;
     private final long[] jumpMillis;
 
@@ -169,29 +175,55 @@ public final class SimulatedBackups {
     private boolean isCalm;
     private boolean isStopped;
 
+    /** For members without keyspaces, which have a backup in one run of three. */
     public SimulatedBackups(
             Timeline time,
             SimulationOptions options,
             SimulatedMember[] members,
             CommittedLog committed) {
+        this(time, options, members, committed, options.seed() % ONE_RUN_IN == 0, false);
+    }
+
+    /**
+     * For members whose processes also call {@link #ofKeyspaces}. All have the same key, or none.
+     */
+    public static SimulatedBackups withKeyspaces(
+            Timeline time,
+            SimulationOptions options,
+            SimulatedMember[] members,
+            CommittedLog committed,
+            boolean isUsed) {
+        return new SimulatedBackups(time, options, members, committed, isUsed, true);
+    }
+
+    private SimulatedBackups(
+            Timeline time,
+            SimulationOptions options,
+            SimulatedMember[] members,
+            CommittedLog committed,
+            boolean isUsed,
+            boolean hasKeyspaces) {
         this.time = time;
         this.committed = committed;
         this.random = SimulationOptions.generator(options.seed(), 700);
-        this.isUsed = options.seed() % ONE_RUN_IN == 0;
+        this.isUsed = isUsed;
+        this.slowdown = hasKeyspaces ? KEYSPACE_SLOWDOWN : 1;
         this.target = new SimulatedTarget(time, random, this::allowForLoss);
         this.bufferBytes = (8 << 10 << random.nextInt(6)) + 16 * options.longKeyBytes();
         this.jumpMillis = new long[members.length];
-        this.keyKinds = 1 + random.nextInt(4);
+        this.keyKinds = 1 + random.nextInt(hasKeyspaces ? 2 : 4);
         this.schedule =
                 new Schedule(
-                        (20 + random.nextInt(200)) * MILLI,
-                        random.nextBoolean() ? HOUR_MILLIS : 500 + random.nextInt(4000),
+                        (20 + random.nextInt(200)) * MILLI * slowdown,
+                        random.nextBoolean()
+                                ? HOUR_MILLIS
+                                : (500L + random.nextInt(4000)) * slowdown,
                         random.nextBoolean() ? HOUR_MILLIS : random.nextInt(3000),
                         1 + random.nextInt(3),
                         (512 << random.nextInt(5)) + options.longKeyBytes(),
                         new Schedule.Pace(
-                                (200 + random.nextInt(800)) * MILLI,
-                                (100 + random.nextInt(200)) * MILLI,
+                                (200 + random.nextInt(800)) * MILLI * slowdown,
+                                (100 + random.nextInt(200)) * MILLI * slowdown,
                                 random.nextBoolean(),
                                 3 + random.nextInt(10)));
         if (isUsed) {
@@ -200,6 +232,9 @@ public final class SimulatedBackups {
             }
             if (random.nextInt(6) != 0) {
                 harmLater();
+            }
+            if (hasKeyspaces && random.nextInt(3) == 0) {
+                target.forbidDeletions();
             }
         }
     }
@@ -211,21 +246,53 @@ public final class SimulatedBackups {
         process.stepLater();
     }
 
+    /** Starts the backups of the keyspaces of a member. Call this while it starts. */
+    public KeyspaceBackups ofKeyspaces(SimulatedMember member, KeyspaceBackups.Events process) {
+        KeyspaceBackups backups =
+                new KeyspaceBackups(
+                        member,
+                        process,
+                        target,
+                        folder -> new Archive(folder, libraries, drawKey()),
+                        schedule,
+                        random);
+        ofKeyspaces.add(backups);
+        member.onEnd(() -> ofKeyspaces.remove(backups));
+        return backups;
+    }
+
+    /** What a tool would find of a keyspace now. */
+    public Archive archiveOf(String keyspace) {
+        return new Archive(new TargetFolder(target.visible(), ""), libraries, drawKey())
+                .ofKeyspace(keyspace);
+    }
+
+    /** How often objects have disappeared from the target. */
+    public int losses() {
+        return target.losses();
+    }
+
+    /** Lets the target fail for a while, and lose objects that each keyspace needs. */
+    public void hitAllKeyspaces(long nanos) {
+        target.hitAllKeyspaces(nanos);
+    }
+
     private @Nullable KeyFile drawKey() {
         int kind = keyKinds <= 2 ? keyKinds - 1 : random.nextBoolean() ? 1 : random.nextInt(3);
         return kind == 0 ? null : libraries.keyFile((byte) kind);
     }
 
     private long noticeNanos() {
-        return 2 * schedule.pace().checkNanos() + 3 * STEP_NANOS_MAX;
+        return 2 * schedule.pace().checkNanos() + 3 * STEP_NANOS_MAX * slowdown;
     }
 
     private void allowForLoss() {
         processes.forEach(process -> process.graceNanos = noticeNanos());
+        ofKeyspaces.forEach(KeyspaceBackups::allowForLoss);
     }
 
     private void harmLater() {
-        time.after(random.nextLong(3 * SECOND), this::harm);
+        time.after(random.nextLong(3 * SECOND * slowdown), this::harm);
     }
 
     private void harm() {

@@ -1,5 +1,6 @@
 package dev.plinth.server.sim.backup;
 
+import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.Timeline;
@@ -13,6 +14,8 @@ import java.util.random.RandomGenerator;
  * directory under it, which takes their objects without an error.
  */
 final class SimulatedTarget {
+    private static final String KEYSPACES = Archive.KEYSPACES + "/";
+
     private final Timeline time;
     private final RandomGenerator random;
 
@@ -22,6 +25,8 @@ final class SimulatedTarget {
     private final MemoryTarget volume = new MemoryTarget();
     private final MemoryTarget mountPoint = new MemoryTarget();
     private boolean isAway;
+    private boolean forbidsDeletions;
+    private int losses;
     private double failureRate;
     private long failingUntil;
     private long refusingDeletionsUntil;
@@ -38,6 +43,12 @@ final class SimulatedTarget {
     /** What a tool would find now. It does not fail. */
     Target visible() {
         return isAway ? mountPoint : volume;
+    }
+
+    /** Like a bucket whose members may only write, and which has its own rule for old objects. */
+    void forbidDeletions() {
+        forbidsDeletions = true;
+        time.tell(() -> "target: never lets a member delete");
     }
 
     /** Makes one fault happen. */
@@ -66,12 +77,57 @@ final class SimulatedTarget {
     private void swap() {
         isAway = !isAway;
         time.tell(() -> isAway ? "target: the volume vanishes" : "target: the volume returns");
+        lost();
+    }
+
+    private void lost() {
+        losses++;
         onLoss.run();
+    }
+
+    /** How often objects have disappeared. */
+    int losses() {
+        return losses;
+    }
+
+    /** The folders of the keyspaces, with their slashes. */
+    private List<String> keyspaceFolders() {
+        return volume.names(KEYSPACES).stream()
+                .map(name -> name.substring(0, name.indexOf('/', KEYSPACES.length()) + 1))
+                .distinct()
+                .toList();
+    }
+
+    /**
+     * Fails for a while. Each keyspace loses its folder, or only what no listing of folders shows.
+     */
+    void hitAllKeyspaces(long nanos) {
+        failureRate = 1;
+        failingUntil = time.now() + nanos;
+        for (String folder : keyspaceFolders()) {
+            String kind = random.nextBoolean() ? "" : "/parts/";
+            volume.objects
+                    .keySet()
+                    .removeIf(name -> name.startsWith(folder) && name.contains(kind));
+            time.tell(() -> "target: loses " + folder + "*" + kind);
+        }
+        lost();
     }
 
     private void lose() {
         List<String> kinds = List.of("/changes/", "/changes/", "/parts/", "/copies/", "/label", "");
-        List<String> names = volume.names(kinds.get(random.nextInt(kinds.size())));
+        List<String> folders = keyspaceFolders();
+        String folder =
+                folders.isEmpty() || random.nextBoolean()
+                        ? ""
+                        : folders.get(random.nextInt(folders.size()));
+        List<String> names =
+                volume.names(kinds.get(random.nextInt(kinds.size()))).stream()
+                        .filter(name ->
+                                folder.isEmpty()
+                                        ? !name.startsWith(KEYSPACES)
+                                        : name.startsWith(folder))
+                        .toList();
         int count =
                 random.nextInt(8) == 0
                         ? names.size()
@@ -86,7 +142,7 @@ final class SimulatedTarget {
             volume.objects.remove(name);
             time.tell(() -> "target: loses " + name);
         }
-        onLoss.run();
+        lost();
     }
 
     /** Ends all faults. */
@@ -142,7 +198,7 @@ final class SimulatedTarget {
 
             @Override
             public void delete(String name) throws IOException {
-                if (time.now() < refusingDeletionsUntil) {
+                if (forbidsDeletions || time.now() < refusingDeletionsUntil) {
                     throw new IOException("access denied");
                 }
                 reach().delete(name);

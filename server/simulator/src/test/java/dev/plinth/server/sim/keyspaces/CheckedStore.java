@@ -9,6 +9,7 @@ import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.sim.CommittedLog;
@@ -38,6 +39,12 @@ import java.util.random.RandomGenerator;
 final class CheckedStore {
     private static final int CLIENTS = 2;
     private static final long BURST_NANOS_MAX = 3 * SimulationOptions.SECOND;
+
+    /** Bounds the cost of seeds with fast clients. */
+    private static final int BURST_REQUESTS_MAX = 40;
+
+    /** After the faults, the bursts are this many times shorter. */
+    private static final int CALM_FACTOR = 4;
 
     /** A consistent copy of the database with its checksum, as from {@code snapshot save}. */
     record Saved(ByteString file, Supplier<StoreModel> content) {}
@@ -91,7 +98,8 @@ final class CheckedStore {
         if (isStopped) {
             return;
         }
-        long nanos = random.nextLong(BURST_NANOS_MAX);
+        long longest = Math.min(BURST_NANOS_MAX, BURST_REQUESTS_MAX * world.options.pauseNanos());
+        long nanos = random.nextLong(world.isCalm() ? longest / CALM_FACTOR : longest);
         for (int i = 0; i < CLIENTS && isWanted.getAsBoolean(); i++) {
             SimulatedClient client =
                     new SimulatedClient(
@@ -115,6 +123,11 @@ final class CheckedStore {
         watcher.steady();
     }
 
+    /** A model of what it was founded with. */
+    StoreModel newModel() {
+        return initial.get();
+    }
+
     int answered() {
         return history.answered();
     }
@@ -129,6 +142,10 @@ final class CheckedStore {
         return propose(
                 InternalRaftRequest.PUT_FIELD_NUMBER,
                 PutRequest.newBuilder().setKey(ByteString.copyFromUtf8("probe" + number)).build());
+    }
+
+    CompletableFuture<Boolean> txn(TxnRequest request) {
+        return propose(InternalRaftRequest.TXN_FIELD_NUMBER, request);
     }
 
     void addUser() {
@@ -179,14 +196,19 @@ final class CheckedStore {
         return isDone;
     }
 
+    /** Does nothing if the member that it asks may have a damaged page. */
     void save(Consumer<Saved> done) {
-        StoreSlot slot = SimulatedMember.any(slots, random);
-        if (!slot.isUp()) {
+        List<StoreSlot> up = present().stream().filter(StoreSlot::isUp).toList();
+        if (up.isEmpty()) {
             return;
         }
+        StoreSlot slot = up.get(random.nextInt(up.size()));
         slot.call(
                 slot.life(),
                 () -> {
+                    if (slot.isDamageExpected()) {
+                        return;
+                    }
                     try {
                         slot.backend().forceCommit();
                     } catch (DatabaseException.Failed e) {

@@ -2,10 +2,13 @@ package dev.plinth.server.sim.keyspaces;
 
 import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Policy.Decision;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulationOptions;
+import dev.plinth.server.state.cluster.MemberIds;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -16,25 +19,32 @@ import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** Creates, changes, restores, deletes and repairs keyspaces, through any member. */
+/** Creates, changes, restores, deletes and repairs keyspaces, and says who may use them. */
 final class KeyspaceOperator {
     /** Any put exceeds it. */
     static final long TINY_QUOTA = 1;
+
+    /** The clients soon exceed it, unless the database is defragmented. */
+    private static final long TIGHT_QUOTA = 96 << 10;
 
     private static final int NAMES = 4;
     private static final int FIRST_PORT = 2400;
     private static final long KEEP_MILLIS_MAX = 10_000;
     private static final long PAUSE_NANOS_MAX = 2 * SimulationOptions.SECOND;
 
+    final Advice advice;
+
     private final World world;
     private final ReplicaNemesis nemesis;
     private final RandomGenerator random;
     private boolean isOver;
+    private boolean isRemoving;
 
     KeyspaceOperator(World world, ReplicaNemesis nemesis) {
         this.world = world;
         this.nemesis = nemesis;
         this.random = world.newRandom();
+        this.advice = new Advice(world, this);
     }
 
     void start() {
@@ -60,14 +70,20 @@ final class KeyspaceOperator {
         Tenant tenant = pick(active);
         CheckedStore store = random.nextInt(5) == 0 ? world.main : tenant.store;
         List<Keyspace> deleted = world.keyspaces(Keyspace.State.DELETED);
-        switch (random.nextInt(13)) {
+        switch (random.nextInt(16)) {
             case 0 -> create(anyName(), null);
             case 1 -> store.save(saved -> create(anyName(), saved));
             case 2 -> store.save(saved -> restore(tenant.name, saved));
             case 3, 4 -> delete(pick(all));
             case 5, 6 -> undelete(pick(deleted.isEmpty() ? all : deleted));
-            case 7 -> repair(SimulatedMember.any(world.machines, random), tenant);
-            case 8 -> update(tenant, random.nextBoolean() ? TINY_QUOTA : 0);
+            case 7 -> {
+                if (!world.injuries.endanger(tenant)) {
+                    repair(SimulatedMember.any(world.machines, random), tenant);
+                }
+            }
+            case 8, 11 -> update(tenant, pick(List.of(0L, TINY_QUOTA, TIGHT_QUOTA)));
+            case 12 -> listForMain();
+            case 13 -> decide(random.nextBoolean() ? Decision.ADMIT_ALL : Decision.ADMIT_LISTED);
             case 9 -> store.addUser();
             case 10 -> {
                 var _ = world.main.alarm(AlarmRequest.AlarmAction.ACTIVATE, 1);
@@ -85,7 +101,44 @@ final class KeyspaceOperator {
     }
 
     private Address anyAddress() {
-        return new Address(FIRST_PORT + random.nextInt(10 * NAMES), List.of(), List.of());
+        List<String> clients = random.nextBoolean() ? someClients() : List.of();
+        int number = random.nextInt(10 * NAMES);
+        return switch (random.nextInt(clients.isEmpty() ? 3 : 4)) {
+            case 0, 1 -> new Address(FIRST_PORT + number, List.of(), clients);
+            case 2 -> new Address(0, List.of("host" + number + ".test"), clients);
+            default -> new Address(0, List.of(), clients);
+        };
+    }
+
+    private List<String> someClients() {
+        return AccessCheck.CLIENTS.stream().filter(_ -> random.nextInt(3) == 0).toList();
+    }
+
+    /** The list decides where a certificate leads, so its clients may gain any store. */
+    private void listForMain() {
+        Address before = world.catalog().main();
+        Address after = new Address(0, List.of(), someClients());
+        call(
+                "list",
+                after.clientNames() + " for the main store",
+                (_, control) ->
+                        world.access.granting(
+                                access ->
+                                        before.clientNames().contains(access.client())
+                                                || after.clientNames().contains(access.client()),
+                                () -> control.update(Catalog.MAIN, before, after, 0)));
+    }
+
+    private void decide(Decision decision) {
+        call(
+                "decide",
+                decision.name(),
+                (_, control) ->
+                        world.access.granting(
+                                access ->
+                                        !decision.restricts()
+                                                && access.store().equals(Catalog.MAIN),
+                                () -> control.decide(decision)));
     }
 
     private long anyKeepMillis() {
@@ -95,16 +148,23 @@ final class KeyspaceOperator {
     }
 
     void create(String name, CheckedStore.@Nullable Saved from) {
+        Address address = anyAddress();
         call(
                 from == null ? "create" : "create from",
-                name,
-                (process, control) ->
-                        control.create(
-                                        name,
-                                        anyAddress(),
-                                        0,
-                                        from == null ? null : upload(process, from))
-                                .thenAccept(made -> world.promises.created(made.clusterId())));
+                name + " at " + address,
+                (process, control) -> {
+                    Path snapshot = from == null ? null : upload(process, from);
+                    return world.access
+                            .granting(
+                                    AccessCheck.grantOf(name, address),
+                                    () -> control.create(name, address, 0, snapshot))
+                            .thenAccept(made -> world.promises.created(made.clusterId()));
+                });
+    }
+
+    /** Restores a keyspace from a snapshot of one of its replicas. */
+    void restore(Tenant tenant) {
+        tenant.store.save(saved -> restore(tenant.name, saved));
     }
 
     private void restore(String name, CheckedStore.Saved from) {
@@ -151,20 +211,49 @@ final class KeyspaceOperator {
         call(
                 "undelete",
                 world.tenant(keyspace.clusterId()).toString(),
-                (_, control) -> control.undelete(keyspace.clusterId()));
+                (_, control) ->
+                        world.access.granting(
+                                access -> access.store().equals(keyspace.name()),
+                                () -> control.undelete(keyspace.clusterId())));
     }
 
     void update(Tenant tenant, long quotaBytes) {
         Address before =
                 Objects.requireNonNull(world.catalog().byClusterId(tenant.clusterId)).address();
-        Address after = isOver ? before : anyAddress();
+        Address wanted = isOver ? before : anyAddress();
+        // The command refuses to take away the last client name until the policy is in force.
+        boolean mayOpen =
+                before.clientNames().isEmpty() || world.catalog().policy().refusesOlderMembers();
+        Address after = mayOpen || !wanted.clientNames().isEmpty() ? wanted : before;
         call(
                 "update",
-                tenant + " to the quota " + quotaBytes,
-                (_, control) -> control.update(tenant.name, before, after, quotaBytes));
+                tenant + " to " + after + " and the quota " + quotaBytes,
+                (_, control) ->
+                        world.access.granting(
+                                AccessCheck.grantOf(tenant.name, after),
+                                () -> control.update(tenant.name, before, after, quotaBytes)));
     }
 
-    private void repair(SimulatedMember machine, Tenant tenant) {
+    /** Removes a member from the cluster, unless such a call is under way. */
+    void remove(long memberId) {
+        SimulatedMember machine = SimulatedMember.any(world.machines, random);
+        if (isRemoving || !machine.isUp() || machine.member().isLearner()) {
+            return;
+        }
+        isRemoving = true;
+        machine.onEnd(() -> isRemoving = false);
+        call(
+                machine,
+                "remove",
+                "member " + MemberIds.text(memberId),
+                (_, _) ->
+                        machine.up()
+                                .cluster()
+                                .remove(memberId)
+                                .whenComplete((_, _) -> isRemoving = false));
+    }
+
+    void repair(SimulatedMember machine, Tenant tenant) {
         call(
                 machine,
                 "repair",
@@ -179,19 +268,23 @@ final class KeyspaceOperator {
                 });
     }
 
-    /** Does what the members ask an operator for: it raises quotas, disarms alarms, and repairs. */
+    /**
+     * Raises quotas and follows the members' advice. It leaves to the autopilot what that can do.
+     */
     void tidy() {
         disarm(world.main);
         for (Keyspace keyspace : world.keyspaces(Keyspace.State.ACTIVE)) {
             Tenant tenant = world.tenant(keyspace.clusterId());
-            if (keyspace.quotaBytes() == TINY_QUOTA) {
+            if (keyspace.quotaBytes() != 0) {
                 update(tenant, 0);
             }
-            disarm(tenant.store);
+            if (!world.plan.hasSteward()) {
+                disarm(tenant.store);
+            }
             for (KeyspaceProcess process : world.processes()) {
                 String trouble = process.view().trouble(tenant.clusterId);
-                if (trouble != null && trouble.contains("keyspace repair")) {
-                    repair(process.machine, tenant);
+                if (trouble != null) {
+                    advice.follow(process.machine, trouble);
                 }
             }
         }
@@ -226,6 +319,13 @@ final class KeyspaceOperator {
                             .whenComplete((_, failure) -> {
                                 if (failure == null) {
                                     world.count(verb);
+                                } else {
+                                    world.time.after(
+                                            0,
+                                            () ->
+                                                    advice.follow(
+                                                            machine,
+                                                            String.valueOf(failure.getMessage())));
                                 }
                                 world.time.tell(() ->
                                         "operator: %s %s: %s"

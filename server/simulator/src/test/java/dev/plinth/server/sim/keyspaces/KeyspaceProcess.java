@@ -1,5 +1,7 @@
 package dev.plinth.server.sim.keyspaces;
 
+import com.google.protobuf.StringValue;
+import dev.plinth.keyspaces.admin.KeyspaceAdmin;
 import dev.plinth.keyspaces.catalog.CatalogStore;
 import dev.plinth.keyspaces.keeper.Keeper;
 import dev.plinth.keyspaces.keeper.KeptKeyspaces;
@@ -9,24 +11,42 @@ import dev.plinth.keyspaces.links.Links;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.keyspaces.members.Members;
 import dev.plinth.keyspaces.replica.MemberReplicas;
+import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.keyspaces.replica.ReplicaNetwork;
 import dev.plinth.keyspaces.replica.ReplicaSurroundings;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.KeyspaceHost;
+import dev.plinth.server.boot.extension.MemberExtension;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.clients.call.UnaryHandler;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.replication.versions.MemberReleases;
+import dev.plinth.server.replication.versions.VersionKeeper;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.AgentRunner;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.threads.CallThreads;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulatedNetwork;
 import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.Violation;
+import dev.plinth.server.sim.backup.KeyspaceBackups;
 import dev.plinth.server.state.storage.MarkFile;
+import dev.plinth.steward.Stewardship;
 import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
+import io.grpc.MethodDescriptor;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -35,11 +55,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What one process of a member runs for its keyspaces, wired as in {@code MemberKeyspaces} and
- * {@code RunningKeyspaces}. Sockets, threads and the entrance are missing.
+ * {@code RunningKeyspaces}, with its steward and its backups. Sockets, threads and the entrance are
+ * missing.
  */
 final class KeyspaceProcess {
     private static final Path ROOT = Path.of("/");
     private static final long FILE_WORK_NANOS_MAX = 30 * SimulationOptions.MILLI;
+    private static final long VERSION_NANOS = 100 * SimulationOptions.MILLI;
     private static final int PARALLELISM = 2;
 
     /** The parts that start with the first keyspace. */
@@ -50,12 +72,18 @@ final class KeyspaceProcess {
     final RandomGenerator random;
     final SimulatedDisk disk;
 
+    /** Those of the main store. */
+    final CallThreads threads;
+
     private final int life;
     private final WholeMember member;
     private final Surroundings around;
     private final MemberCatalog catalog;
     private final KeptKeyspaces view;
     private final Queue<Runnable> linkTasks = new ArrayDeque<>();
+    private final Map<Long, LocalClient> clients = new HashMap<>();
+    private final @Nullable ProcessSteward steward;
+    private final @Nullable KeyspaceBackups backups;
     private @Nullable Parts parts;
 
     KeyspaceProcess(World world, SimulatedMember machine) {
@@ -74,7 +102,26 @@ final class KeyspaceProcess {
                         main.clock(),
                         main.metrics(),
                         world.log(machine));
-        member.keepUp(() -> {}, () -> CompletableFuture.completedStage(Set.of()));
+        threads = new SimulatedThreads(this, (_, _) -> {}).calls();
+        steward = world.plan.hasSteward() ? new ProcessSteward(this, stewardship()) : null;
+        backups =
+                world.plan.hasBackup()
+                        ? world.backups.ofKeyspaces(
+                                machine, (nanos, task) -> after(nanos, task::run))
+                        : null;
+        member.keepUp(
+                this::startAgain,
+                steward == null
+                        ? () -> CompletableFuture.completedStage(Set.of())
+                        : steward::fitToLead);
+        MemberReleases releases =
+                new MemberReleases(
+                        member.member(),
+                        _ -> member.member().serverVersion(),
+                        threads.background(),
+                        around.clock(),
+                        around.log());
+        agreeOnVersion(releases, new VersionKeeper(member.member(), releases, around.log()));
         try {
             catalog = MemberCatalog.open(member.opened());
         } catch (StartException e) {
@@ -87,6 +134,84 @@ final class KeyspaceProcess {
         } else {
             catalog.events().wakeWith(() -> after(0, this::startIfNeeded));
         }
+    }
+
+    private Stewardship stewardship() {
+        MemberSupervisor supervisor = world.supervisor(machine);
+        return supervisor == null ? world.newStewardship(machine) : supervisor.stewardship();
+    }
+
+    /** The services refuse all calls until the cluster has a version. */
+    private void agreeOnVersion(MemberReleases releases, VersionKeeper keeper) {
+        after(
+                VERSION_NANOS,
+                () -> {
+                    if (member.member().clusterVersion() == null) {
+                        releases.turn();
+                        keeper.turn();
+                        agreeOnVersion(releases, keeper);
+                    }
+                });
+    }
+
+    /** The member wants to stop for its repair. */
+    void startAgain() {
+        MemberSupervisor supervisor = world.supervisor(machine);
+        if (supervisor == null || !machine.isDamageExpected()) {
+            world.fail(
+                    new Violation("steward", "it gives up the intact member " + machine.index()));
+        } else {
+            supervisor.startAgain();
+        }
+    }
+
+    ProcessSteward steward() {
+        return Objects.requireNonNull(steward);
+    }
+
+    KeyspaceBackups backups() {
+        return Objects.requireNonNull(backups);
+    }
+
+    LocalClient mainClient() {
+        return clients.computeIfAbsent(World.MAIN, _ -> serveMain());
+    }
+
+    /** A client of the main store or of a keyspace; null unless that runs here. */
+    @Nullable LocalClient client(long clusterId) {
+        if (clusterId == World.MAIN) {
+            return mainClient();
+        }
+        Replica replica = view.replica(clusterId);
+        return replica == null
+                ? null
+                : clients.compute(
+                        clusterId,
+                        (_, known) ->
+                                known != null && known.context.equals(replica.services())
+                                        ? known
+                                        : new LocalClient(
+                                                replica.services(), replica.addedCalls()));
+    }
+
+    /** The calls that change keyspaces block, so the operator goes to the control instead. */
+    private LocalClient serveMain() {
+        ServiceContext services = member.services(threads);
+        Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>> added =
+                new LinkedHashMap<>();
+        new KeyspaceAdmin(
+                        around.config(),
+                        disk,
+                        services,
+                        () ->
+                                new KeyspaceAdmin.Parts(
+                                        SimulatedThreads.unused(KeyspaceControl.class),
+                                        view,
+                                        () -> parts().replicas(),
+                                        new DoctorCheck.OpenDoors(),
+                                        _ -> null))
+                .attach(added::put);
+        return new LocalClient(services, added);
     }
 
     CatalogStore catalog() {
@@ -142,7 +267,7 @@ final class KeyspaceProcess {
                                 peers,
                                 task -> after(random.nextLong(FILE_WORK_NANOS_MAX), task::run),
                                 PARALLELISM,
-                                world.repairsItself(),
+                                around.config().steward().repairsItself(),
                                 around.clock(),
                                 random,
                                 around.log()));
@@ -167,7 +292,9 @@ final class KeyspaceProcess {
                                             SimulatedThreads.ofReplica(this, own, onFailure),
                                     new SmallEngines(this, around),
                                     new SeededRandom(random),
-                                    List.of()),
+                                    List.of(),
+                                    null,
+                                    this::features),
                             () -> {});
             member.opened().membership().onChange(replicas::mainChanged);
             return replicas;
@@ -176,11 +303,38 @@ final class KeyspaceProcess {
         }
     }
 
-    private Runnable drive(Agent agent) {
+    /** What the backup and the steward add to a replica. */
+    private MemberExtension features(KeyspaceHost keyspace) {
+        List<MemberExtension> all = new ArrayList<>();
+        if (backups != null) {
+            all.add(backups.forKeyspace(keyspace.name()));
+        }
+        if (steward != null) {
+            all.add(steward.forKeyspace(keyspace));
+        }
+        return new Extensions(all);
+    }
+
+    /** Runs an agent of the member, which ends if the agent fails. Returns what wakes the agent. */
+    Runnable drive(Agent agent) {
         AgentRunner.Driver driver =
-                new SimulatedThreads(this, (_, _) -> {}).drive(agent, AgentRunner.Work.UPKEEP);
+                new SimulatedThreads(this, (_, _) -> world.time.after(0, this::halt))
+                        .drive(agent, AgentRunner.Work.UPKEEP);
         driver.start();
         return driver::wake;
+    }
+
+    private void halt() {
+        if (machine.life() == life) {
+            machine.end(SimulatedMember.End.KILL);
+            world.time.after(
+                    world.options.electionNanos(),
+                    () -> {
+                        if (!machine.isUp()) {
+                            machine.start();
+                        }
+                    });
+        }
     }
 
     private void tick(Links links) {
@@ -227,6 +381,42 @@ final class KeyspaceProcess {
             parts.replicas().close();
         }
         world.wires.ended(this);
+    }
+
+    /** The extensions of a replica, with the steps that it takes them through. */
+    private record Extensions(List<MemberExtension> all) implements MemberExtension {
+        @Override
+        public void opened(OpenedMember replica) throws StartException {
+            for (MemberExtension each : all) {
+                each.opened(replica);
+            }
+        }
+
+        @Override
+        public void attach(RunningMember replica) throws StartException {
+            for (MemberExtension each : all) {
+                each.attach(replica);
+            }
+        }
+
+        @Override
+        public void start(RunningMember replica) throws StartException {
+            for (MemberExtension each : all) {
+                each.start(replica);
+            }
+        }
+
+        @Override
+        public void announced() {
+            all.forEach(MemberExtension::announced);
+        }
+
+        @Override
+        public void stopping(boolean isSignalled) throws InterruptedException {
+            for (MemberExtension each : all) {
+                each.stopping(isSignalled);
+            }
+        }
     }
 
     /** For the parts that ask for a secure one. */

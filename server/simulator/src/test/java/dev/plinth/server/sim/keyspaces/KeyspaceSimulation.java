@@ -10,6 +10,7 @@ import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.Timeline;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.server.sim.campaign.Outcome;
+import dev.plinth.server.state.apply.BackendQuota;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
@@ -20,8 +21,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One run of whole members with keyspaces, first with faults, then without. The main stores, the
- * catalog, the keepers, the replicas, the links and the following of members are the production
- * code. Each store has the clients and the checks of the simulation of a single one.
+ * catalog, the keepers, the replicas, the links, the following of members, the stewards and the
+ * backups are the production code. Each store has the clients and the checks of the simulation of a
+ * single one. The {@link Plan} says what else a seed runs.
  */
 public final class KeyspaceSimulation {
     private static final int SLOWDOWN = 3;
@@ -33,6 +35,12 @@ public final class KeyspaceSimulation {
     /** Long enough for the spreading of leaders, which waits for members that have just started. */
     private static final long SPREADING_NANOS = 45 * SimulationOptions.SECOND;
 
+    /** Long enough for the check of the backups to see it. */
+    private static final long OUTAGE_NANOS = 2500 * SimulationOptions.MILLI;
+
+    /** A call of the operator has taken effect or has failed by then. */
+    private static final long CALL_NANOS = 8 * SimulationOptions.SECOND;
+
     /** What has happened in a run. */
     record Totals(
             long hash, long simulatedSeconds, int answered, SortedMap<String, Integer> counts) {}
@@ -43,6 +51,10 @@ public final class KeyspaceSimulation {
     private final ReplicaNemesis replicaNemesis;
     private final Operator memberOperator;
     private final KeyspaceOperator operator;
+    private final HealthCheck health;
+    private final DoctorCheck doctor;
+    private final KeyspaceBackupCheck backupCheck;
+    private long calmSince;
 
     /**
      * @param trace receives the readable trace; null for none
@@ -52,11 +64,15 @@ public final class KeyspaceSimulation {
         world = new World(options, trace);
         time = world.time;
         time.tell(options::toString);
+        time.tell(world.plan::toString);
         nemesis = new Nemesis(time, options, world.machines, world.network, () -> {});
         replicaNemesis = new ReplicaNemesis(world);
         memberOperator =
                 new Operator(time, options, world.machines, world.main.committed.quorums());
         operator = new KeyspaceOperator(world, replicaNemesis);
+        health = new HealthCheck(world);
+        doctor = new DoctorCheck(world);
+        backupCheck = new KeyspaceBackupCheck(world);
     }
 
     /** Runs one seed for a campaign. */
@@ -83,12 +99,25 @@ public final class KeyspaceSimulation {
         try {
             runWithFaults();
             recover();
+            if (world.plan.replacesMember() && world.injuries.hurtMember()) {
+                recover();
+            }
+            checkReports();
             checkIsolation();
+            switch (world.plan.trial()) {
+                case FLOOD -> flood();
+                case LOST_MEMBER -> loseMember();
+                case IDLE_DAMAGE -> {}
+            }
             if (world.options.seed() % 4 == 0) {
                 pass(SPREADING_NANOS);
             }
             comeToRest();
+            disturbRest();
+            world.processes().forEach(world.access::requireSame);
+            world.processes().forEach(DiskCheck::requireAllCharged);
             world.main.check(true);
+            var _ = world.backups.check(world.main.newModel());
             world.tenants().forEach(this::check);
             int answered = world.tenants().stream().mapToInt(each -> each.store.answered()).sum();
             world.members().removed().forEach(_ -> world.count("member removed"));
@@ -108,7 +137,9 @@ public final class KeyspaceSimulation {
         world.main.start(() -> true);
         // Most runs get keyspaces before their members change.
         boolean hasHeadStart = world.options.seed() % 5 != 0;
-        memberOperator.startAfter((hasHeadStart ? 8 : 1) * world.options.electionNanos());
+        if (!world.plan.replacesMember()) {
+            memberOperator.startAfter((hasHeadStart ? 8 : 1) * world.options.electionNanos());
+        }
         if (hasHeadStart) {
             await("the main store accepts a write", () -> acceptsWrite(world.main));
             operator.create("k0", null);
@@ -118,11 +149,22 @@ public final class KeyspaceSimulation {
         operator.start();
         nemesis.start();
         replicaNemesis.start();
+        if (world.plan.replacesMember()) {
+            world.injuries.start();
+        }
+        health.start();
+        doctor.start();
+        if (world.plan.hasBackup()) {
+            backupCheck.start();
+        }
         pass(world.options.faultNanos());
         time.tell(() -> "no more faults");
+        calmSince = time.now();
+        world.calm();
+
         replicaNemesis.stop();
         nemesis.stop();
-        world.wires.heal();
+
         memberOperator.stop();
         operator.stop();
     }
@@ -140,18 +182,38 @@ public final class KeyspaceSimulation {
     private boolean isSettled() {
         return memberOperator.isSettled()
                 && world.present().stream().allMatch(SimulatedMember::isUp)
+                && world.injuries.areHealed()
+                && !(world.plan.replacesMember() && hasLearners())
                 && world.catalog().leaving().isEmpty()
                 && world.keyspaces(Keyspace.State.CREATING).isEmpty()
                 && world.active().stream().allMatch(Tenant::isWhole);
     }
 
+    private boolean hasLearners() {
+        return !world.members().confState().learners().isEmpty();
+    }
+
     private boolean acceptsWrite(CheckedStore store) {
-        CompletableFuture<Boolean> put = store.put();
+        return succeeds(store.put());
+    }
+
+    private boolean succeeds(CompletableFuture<Boolean> write) {
         long limit = time.now() + 2 * world.options.electionNanos();
-        while (!put.isDone() && time.now() < limit) {
+        while (!write.isDone() && time.now() < limit) {
             pass(10 * SimulationOptions.MILLI);
         }
-        return put.getNow(false);
+        return write.getNow(false);
+    }
+
+    /** Compares what all stores report with what they do, while one member's disk is short. */
+    private void checkReports() {
+        SimulatedMember tight = world.present().getFirst();
+        world.shortenDisk(tight, SmallEngines.SHORT_DISK_BYTES / 100);
+        pass(STEP_NANOS);
+        doctor.askAll();
+        health.probeAll();
+        await("all probes end", health::isIdle);
+        world.shortenDisk(tight, null);
     }
 
     /** The main store and one keyspace run out of space, and that one fails on every member. */
@@ -172,6 +234,7 @@ public final class KeyspaceSimulation {
                                     && !victim.store.alarms().isEmpty()
                                     && !world.main.alarms().isEmpty());
                 });
+        checkReports();
         world.present().forEach(machine -> ReplicaNemesis.failSync(machine, victim));
         var _ = acceptsWrite(victim.store);
         for (Tenant other : active.subList(1, active.size())) {
@@ -185,9 +248,94 @@ public final class KeyspaceSimulation {
         recover();
     }
 
+    /** A tenant with a small quota writes several times as much to its log. */
+    private void flood() {
+        if (world.active().isEmpty()) {
+            return;
+        }
+        Tenant tenant = world.active().getFirst();
+        await(
+                tenant + " has a small quota",
+                () -> {
+                    operator.update(tenant, DiskCheck.FLOOD_QUOTA);
+                    pass(STEP_NANOS);
+                    return !tenant.isActive()
+                            || (world.catalog().keyspaces().stream()
+                                            .anyMatch(each ->
+                                                    each.quotaBytes() == DiskCheck.FLOOD_QUOTA)
+                                    && tenant.followsQuota());
+                });
+        for (int i = 0; i < DiskCheck.FLOOD_ENTRIES && tenant.isActive(); i++) {
+            await(
+                    tenant + " takes a transaction",
+                    () -> !tenant.isActive() || succeeds(tenant.store.txn(DiskCheck.IDLE_TXN)));
+            // By then, the files from before the quota are gone.
+            if (i > DiskCheck.FLOOD_ENTRIES / 2) {
+                DiskCheck.requireLogWithinQuota(tenant);
+            }
+        }
+        world.count("flood");
+        recover();
+    }
+
+    /**
+     * A member is gone for good, and a keyspace loses its majority. The operator only wants to
+     * remove that member, and does what the refusals say.
+     */
+    private void loseMember() {
+        // A late removal of another member would cost the main store its majority, too.
+        time.passUntil(calmSince + CALL_NANOS);
+        recover();
+        List<Long> voters = world.members().confState().voters();
+        if (voters.size() < 3 || world.active().isEmpty()) {
+            return;
+        }
+        Tenant tenant = world.active().getFirst();
+        List<SimulatedMember> machines =
+                world.present().stream().filter(each -> voters.contains(each.memberId())).toList();
+        SimulatedMember lost = machines.getFirst();
+        time.tell(() -> "member " + lost.index() + ": is gone for good");
+        lost.enroll(false);
+        lost.end(End.POWER_LOSS);
+        machines.subList(1, (voters.size() + 1) / 2)
+                .forEach(each -> replicaNemesis.destroy(each, tenant));
+        operator.advice.lostForGood(lost.memberId(), tenant);
+        await(
+                "the lost member is removed",
+                () -> {
+                    operator.remove(lost.memberId());
+                    return !world.members().members().containsKey(lost.memberId());
+                });
+        world.count("member lost");
+        recover();
+    }
+
+    /**
+     * Things happen to keyspaces that rest. No client wakes them, but all must be well again at
+     * their next rest.
+     */
+    private void disturbRest() {
+        if (world.active().isEmpty()) {
+            return;
+        }
+        time.tell(() -> "all keyspaces rest");
+        if (world.plan.hasBackup()) {
+            world.backups.hitAllKeyspaces(OUTAGE_NANOS);
+        }
+        if (world.plan.trial() == Plan.Trial.IDLE_DAMAGE && world.injuries.hurtReplica()) {
+            world.count("idle damage");
+        }
+        operator.update(world.active().getLast(), BackendQuota.DEFAULT_BYTES / 2);
+        pass(STEP_NANOS);
+        await(
+                "resting keyspaces follow their quotas",
+                () -> world.active().stream().allMatch(Tenant::followsQuota));
+        comeToRest();
+    }
+
     private void comeToRest() {
         await(
-                "all stores are in step, all keyspaces rest, and files whose time has come are gone",
+                "all stores are in step and backed up, all keyspaces rest, and files whose time has come are gone",
                 () -> {
                     operator.tidy();
                     world.main.stop();
@@ -196,7 +344,9 @@ public final class KeyspaceSimulation {
                             && world.main.isQuiet()
                             && world.active().stream()
                                     .allMatch(each -> each.store.isQuiet() && each.isResting())
-                            && world.tenants().stream().noneMatch(this::isOverdue);
+                            && world.tenants().stream().noneMatch(this::isOverdue)
+                            && (!world.plan.hasBackup() || backupCheck.isUpToDate())
+                            && world.backups.isUpToDate();
                 });
     }
 
@@ -215,6 +365,7 @@ public final class KeyspaceSimulation {
     private void check(Tenant tenant) {
         try {
             tenant.store.check(tenant.isActive());
+            backupCheck.compareWithLog(tenant);
         } catch (Violation e) {
             throw new Violation(e.property() + " in " + tenant, e);
         }
@@ -237,10 +388,15 @@ public final class KeyspaceSimulation {
 
     private void tellState() {
         time.tell(() -> world.members().confState() + ", leaving " + world.catalog().leaving());
+        time.tell(() ->
+                "settled %s, healed %s, main store quiet %s and backed up %s, keyspaces backed up %s, overdue %s"
+                        .formatted(isSettled(), world.injuries.areHealed(), world.main.isQuiet(), world.backups.isUpToDate(), backupCheck.isUpToDate(), world.tenants().stream().filter(this::isOverdue).toList()));
         world.present().forEach(machine -> time.tell(machine::state));
         for (Keyspace keyspace : world.catalog().keyspaces()) {
             Tenant tenant = world.tenant(keyspace.clusterId());
-            time.tell(() -> tenant + " is " + keyspace.state());
+            time.tell(() ->
+                    "%s is %s, whole %s, quiet %s, resting %s, alarms %s"
+                            .formatted(tenant, keyspace.state(), tenant.isWhole(), tenant.store.isQuiet(), tenant.isResting(), tenant.store.alarms()));
             tenant.present().forEach(slot -> time.tell(slot::state));
         }
     }

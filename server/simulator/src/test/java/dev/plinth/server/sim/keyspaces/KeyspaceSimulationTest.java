@@ -1,13 +1,21 @@
 package dev.plinth.server.sim.keyspaces;
 
+import static dev.plinth.server.sim.PlantedBug.atStart;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.server.sim.MutantLoader;
 import dev.plinth.server.sim.PlantedBug;
 import dev.plinth.server.sim.ServerSimulationCampaign;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.walio.peers.Sizes;
 import java.lang.classfile.CodeBuilder;
+import java.lang.classfile.CodeTransform;
+import java.lang.classfile.instruction.InvokeInstruction;
+import java.lang.constant.ClassDesc;
+import java.lang.constant.ConstantDescs;
+import java.lang.constant.MethodTypeDesc;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -29,35 +37,124 @@ class KeyspaceSimulationTest {
     private static final int SEEDS =
             Integer.getInteger("plinth.keyspace.sim.seeds", Sizes.of(2, 100));
 
-    /** Each names the check that must find it. */
+    /**
+     * Each names the check that must find it, and the seed at which that was last seen. A change of
+     * the code can give a seed another course, so the search goes on from there.
+     */
     enum Bug {
         /** A replica that has lost its files gets new ones under the same ID. */
         REPLICA_ID_USED_AGAIN(
                 "identity",
+                6,
                 "keyspaces.catalog.ReplicaIds",
                 "next",
-                code -> code.lload(0).lreturn()),
+                atStart(code -> code.lload(0).lreturn())),
 
         /** A deleted keyspace does not keep its files. */
         FILES_NOT_KEPT(
-                "files", "keyspaces.keeper.Desk", "keepUntil", code -> code.lconst_0().lstore(1)),
+                "files",
+                1,
+                "keyspaces.keeper.Desk",
+                "keepUntil",
+                atStart(code -> code.lconst_0().lstore(1))),
 
         /** A group keeps the replica that a newer one has replaced. */
         REPLACED_REPLICA_STAYS(
-                "liveness",
-                "keyspaces.members.GroupRules",
-                "isReplaced",
-                code -> code.iconst_0().ireturn());
+                "liveness", 8, "keyspaces.members.GroupRules", "isReplaced", returningFalse()),
+
+        /**
+         * Access fails open: the main store is only closed while some keyspace has client names.
+         */
+        MAIN_OPENS_WITH_LAST_NAME(
+                "access",
+                2,
+                "keyspaces.catalog.AccessRules",
+                "guardsMain",
+                withResultOf(
+                        "policy",
+                        code ->
+                                code.pop()
+                                        .getstatic(
+                                                type(Policy.class), "NONE", type(Policy.class)))),
+
+        /**
+         * A tool knows one store: the metrics, and so the doctor, miss the backups of keyspaces.
+         */
+        METRICS_MISS_KEYSPACE_BACKUPS(
+                "coverage", 1, "server.backup.Progress", "isInTrouble", returningFalse()),
+
+        /** No check knows a refusal: a store calls itself healthy while its disk is too short. */
+        SHORT_DISK_LOOKS_HEALTHY(
+                "health",
+                1,
+                "server.clients.call.Obstacle",
+                "holds",
+                withResultOf("isDiskShort", code -> code.pop().iconst_0())),
+
+        /** Use is not charged: a tenant's log has no limit. */
+        LOG_IS_NOT_CHARGED(
+                "disk",
+                1,
+                "keyspaces.memory.SharedDisk$Share",
+                "logBytesMax",
+                atStart(code -> code.loadConstant(Long.MAX_VALUE).lreturn())),
+
+        /** Advice cannot work: a removal asks for a restore, which asks for that removal. */
+        RESTORE_NEEDS_ALL_MEMBERS(
+                "advice",
+                3,
+                "keyspaces.keeper.Creation",
+                "check",
+                withResultOf(
+                        "hasMajority",
+                        code ->
+                                code.pop()
+                                        .aload(1)
+                                        .invokevirtual(
+                                                ClassDesc.of("dev.plinth.keyspaces.keeper.Survey"),
+                                                "silences",
+                                                MethodTypeDesc.of(ConstantDescs.CD_List))
+                                        .invokeinterface(
+                                                ConstantDescs.CD_List,
+                                                "isEmpty",
+                                                MethodTypeDesc.of(ConstantDescs.CD_boolean)))),
+
+        /** An idle store misses an event: nobody looks at the target for a keyspace that rests. */
+        IDLE_BACKUP_IS_NOT_WATCHED(
+                "backup",
+                1,
+                "server.backup.KeyspaceBackup",
+                "checkSoon",
+                atStart(CodeBuilder::return_));
 
         private final String check;
+        private final long seed;
 
         @SuppressWarnings("ImmutableEnumChecker") // never changed
         private final PlantedBug.Change change;
 
-        Bug(String check, String type, String method, Consumer<CodeBuilder> prefix) {
+        Bug(String check, long seed, String type, String method, CodeTransform code) {
             this.check = check;
-            this.change =
-                    new PlantedBug.Change("dev.plinth." + type, method, PlantedBug.atStart(prefix));
+            this.seed = seed;
+            this.change = new PlantedBug.Change("dev.plinth." + type, method, code);
+        }
+
+        private static CodeTransform returningFalse() {
+            return atStart(code -> code.iconst_0().ireturn());
+        }
+
+        /** Adds code after each call of a method, to replace its result. */
+        private static CodeTransform withResultOf(String method, Consumer<CodeBuilder> change) {
+            return (code, element) -> {
+                code.with(element);
+                if (element instanceof InvokeInstruction call && call.name().equalsString(method)) {
+                    change.accept(code);
+                }
+            };
+        }
+
+        private static ClassDesc type(Class<?> type) {
+            return ClassDesc.of(type.getName());
         }
     }
 
@@ -75,7 +172,12 @@ class KeyspaceSimulationTest {
     void keyspacesComeAndGoAndLoseNothing() {
         SortedMap<String, Integer> counts = new TreeMap<>();
         List<String> violations = new ArrayList<>();
-        for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
+        List<String> wanted =
+                List.of("create", "isolation", "healthy at probe", "keyspace restored from backup");
+        // What a seed does changes with the members' code, so it may take a few more.
+        for (long seed = FIRST;
+                seed < FIRST + SEEDS + (counts.keySet().containsAll(wanted) ? 0 : 10);
+                seed++) {
             try {
                 KeyspaceSimulation.Totals run = new KeyspaceSimulation(seed, null).run();
                 run.counts().forEach((kind, count) -> counts.merge(kind, count, Integer::sum));
@@ -88,7 +190,7 @@ class KeyspaceSimulationTest {
         }
         System.out.println(counts);
         assertThat(violations).isEmpty();
-        assertThat(counts).containsKeys("create", "isolation");
+        assertThat(counts.keySet()).containsAll(wanted);
         assertThat(counts.get("responses")).isGreaterThan(50 * SEEDS);
         if (SEEDS >= 30) {
             assertThat(counts)
@@ -104,7 +206,18 @@ class KeyspaceSimulationTest {
                             "replica destroyed",
                             "replica fails",
                             "replica replaced",
-                            "snapshot");
+                            "snapshot",
+                            "access granted",
+                            "main closed by policy alone",
+                            "backup of keyspace fails",
+                            "trouble for the doctor",
+                            "advice followed",
+                            "flood",
+                            "idle damage",
+                            "member lost",
+                            "steward defragments",
+                            "steward gives up replica",
+                            "steward replaces member");
         }
     }
 
@@ -121,18 +234,22 @@ class KeyspaceSimulationTest {
         assertThat(new MutantLoader(List.of(bug.change)).takesEffect(bug.change)).isTrue();
     }
 
-    /** Each bug runs in its own copy of all classes, which is slow to warm up. */
+    /**
+     * Each bug runs in its own copy of all classes, which is slow to warm up. {@code
+     * -Dplinth.keyspace.sim.bug=REGEX} chooses some.
+     */
     @ParameterizedTest
     @EnumSource
     @EnabledIfSystemProperty(named = "plinth.server.sim.bugs", matches = ".*")
     void plantedBugIsFound(Bug bug) throws ReflectiveOperationException {
+        assumeTrue(bug.name().matches(System.getProperty("plinth.keyspace.sim.bug", ".*")));
         Object violation =
                 new MutantLoader(List.of(bug.change))
                         .loadClass(KeyspaceSimulation.class.getName())
                         .getMethod("firstViolation", long.class, int.class)
                         .invoke(
                                 null,
-                                FIRST,
+                                bug.seed,
                                 Integer.getInteger("plinth.server.sim.bug.seeds", 400));
         System.out.println(bug + ": " + violation);
         assertThat((String) violation).matches("seed \\d+: " + bug.check + ": .*");

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -42,6 +43,7 @@ final class ReplicaNemesis {
         kinds.add(this::destroy);
         kinds.add(this::restartGently);
         kinds.add(this::reset);
+        kinds.add(this::shortenDisk);
         if (world.options.faults().diskError()) {
             kinds.add(this::fill);
             kinds.add(this::failCall);
@@ -65,6 +67,7 @@ final class ReplicaNemesis {
 
     void stop() {
         isOver = true;
+        Arrays.stream(world.machines).forEach(this::freeDisk);
     }
 
     /** May end a member within the work that an operator's call begins. Random times seldom do. */
@@ -120,6 +123,24 @@ final class ReplicaNemesis {
         });
     }
 
+    /** Leaves so little that the keyspaces may reach the reserve, but no write fails. */
+    private void shortenDisk(SimulatedMember victim) {
+        world.shortenDisk(victim, (1 + random.nextInt(12)) * SmallEngines.SHORT_DISK_BYTES / 100);
+        world.time.after(
+                random.nextLong(8 * SimulationOptions.SECOND),
+                () -> {
+                    if (!isOver) {
+                        freeDisk(victim);
+                    }
+                });
+    }
+
+    private void freeDisk(SimulatedMember machine) {
+        if (world.freeBytes(machine) != null) {
+            world.shortenDisk(machine, null);
+        }
+    }
+
     private void fill(SimulatedMember victim) {
         tell(victim, "its disk fills up");
         SimulatedDisk disk = victim.faultyDisk();
@@ -153,7 +174,7 @@ final class ReplicaNemesis {
                 .fail(CallKind.SYNC, path -> path.startsWith(directory), 1, Errno.EIO);
     }
 
-    private static Path folder(SimulatedMember machine) {
+    static Path folder(SimulatedMember machine) {
         return machine.config().identity().dataDir().resolve("keyspaces");
     }
 
@@ -161,17 +182,15 @@ final class ReplicaNemesis {
         return folder(machine).resolve(tenant.toString());
     }
 
-    /**
-     * Only while the others can fill the replica again: nothing survives the loss of a majority.
-     */
     private void destroy(SimulatedMember victim) {
-        List<Tenant> whole = world.active().stream().filter(Tenant::isWhole).toList();
-        if (whole.isEmpty()
-                || !world.catalog().leaving().isEmpty()
-                || world.members().confState().voters().size() < 3) {
-            return;
+        List<Tenant> able = world.active().stream().filter(Tenant::canLoseReplica).toList();
+        if (!able.isEmpty()) {
+            destroy(victim, able.get(random.nextInt(able.size())));
         }
-        Tenant tenant = whole.get(random.nextInt(whole.size()));
+    }
+
+    /** Restarts a member without its replica of a keyspace. */
+    void destroy(SimulatedMember victim, Tenant tenant) {
         tenant.damaged(tenant.slot(victim).member().memberId());
         restartAfterEnd(victim);
         victim.end(End.KILL);

@@ -174,10 +174,9 @@ final class ReplicaSlot implements StoreSlot {
         return life;
     }
 
-    /** The nemesis only does damage that a start finds. */
     @Override
     public boolean isDamageExpected() {
-        return false;
+        return running != null && tenant.isDamaged(running.replica().id());
     }
 
     @Override

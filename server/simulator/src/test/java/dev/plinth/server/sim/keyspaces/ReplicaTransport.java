@@ -3,6 +3,7 @@ package dev.plinth.server.sim.keyspaces;
 import dev.plinth.keyspaces.links.LinkedReplica;
 import dev.plinth.keyspaces.links.Links;
 import dev.plinth.keyspaces.replica.ReplicaNetwork;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.server.boot.engine.MemberCore;
@@ -98,7 +99,11 @@ final class ReplicaTransport implements ReplicaNetwork.Attachment, LinkedReplica
         try (SnapshotSource.PinnedSnapshot pinned = core.states().pin(message)) {
             pinned.writeTo(Channels.newChannel(database), 0);
             head = pinned.message();
-        } catch (IOException _) {
+        } catch (IOException | DatabaseException.Corrupted e) {
+            if (e instanceof DatabaseException.Corrupted damage
+                    && !tenant.slot(process.machine).isDamageExpected()) {
+                throw damage;
+            }
             sent(message.to(), false);
             return;
         }

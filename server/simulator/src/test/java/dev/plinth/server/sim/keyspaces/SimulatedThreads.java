@@ -3,17 +3,19 @@ package dev.plinth.server.sim.keyspaces;
 import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.AgentRunner;
+import dev.plinth.server.shared.agent.AgentRunner.Driver;
+import dev.plinth.server.shared.agent.AgentRunner.Work;
 import dev.plinth.server.shared.agent.AgentThread;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.threads.CallThreads;
 import dev.plinth.server.sim.Timeline;
 import dev.plinth.server.sim.Violation;
+import dev.plinth.server.sim.admission.SimulatedTimer;
 import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.PosixException;
 import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
@@ -40,16 +42,21 @@ final class SimulatedThreads implements AgentRunner {
             KeyspaceProcess process, RunningParts parts, AgentThread.FailureHandler onFailure) {
         SimulatedThreads threads = new SimulatedThreads(process, onFailure);
         parts.onClose("tasks", () -> threads.isClosed = true);
-        Executor tasks = threads::execute;
-        CallThreads calls =
-                new CallThreads(
-                        tasks,
-                        tasks,
-                        new Semaphore(1),
-                        tasks,
-                        tasks,
-                        unused(ScheduledExecutorService.class));
-        return new MemberThreads(tasks, tasks, () -> calls, threads, List.of());
+        CallThreads calls = threads.calls();
+        return new MemberThreads(
+                calls.background(), calls.background(), () -> calls, threads, List.of());
+    }
+
+    /** The pools and the timer for the services of a store. */
+    CallThreads calls() {
+        Executor tasks = this::execute;
+        return new CallThreads(
+                tasks,
+                tasks,
+                new Semaphore(1),
+                tasks,
+                tasks,
+                new SimulatedTimer(time, process.machine.clock(), tasks));
     }
 
     /** Stands for what only the clients' protocol or a socket would use. */
@@ -89,7 +96,9 @@ final class SimulatedThreads implements AgentRunner {
     }
 
     private void requireInjected(String name, Throwable cause) {
-        if (!hasFailed() && !isInjected(cause)) {
+        if (!hasFailed()
+                && !isInjected(cause)
+                && !process.world.injuries.explain(process.machine, cause)) {
             process.world.fail(
                     cause instanceof Violation violation
                             ? violation

@@ -11,14 +11,30 @@ import dev.plinth.server.shared.memory.MemoryShare;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.walio.WritePath;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.FileSystemStatus;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.util.List;
+import java.util.Objects;
 
 /** A server's engines for replicas, with sizes that a short run reaches. */
 final class SmallEngines implements ReplicaEngines {
+
+    static final long LOG_BYTES_MIN = 256 << 10;
+
+    /** The size that a short disk seems to have. A tenth of it is the reserve. */
+    static final long SHORT_DISK_BYTES = 1L << 30;
+
     private static final long QUIET_SEGMENT_BYTES = 16 << 10;
     private static final long MAP_BYTES = 256 << 10;
+
     private static final long GROWTH_BYTES = 32 << 10;
     private static final long MEMORY_BYTES = 64 << 20;
+
+    /** Several of the other kinds of memory are taken out of this one. */
+    private static final long SHARED_MEMORY_BYTES = 8 * MEMORY_BYTES;
 
     private final KeyspaceProcess process;
     private final KeyspaceEngines real;
@@ -28,14 +44,42 @@ final class SmallEngines implements ReplicaEngines {
         // The main store keeps its own memory, whose limits another check knows.
         MemoryShare memory = new MemoryShare();
         for (MemoryShare.Kind kind : MemoryShare.Kind.values()) {
-            memory.of(kind).outOf(() -> MEMORY_BYTES);
+            memory.of(kind)
+                    .outOf(() ->
+                            kind == MemoryShare.Kind.SHARED ? SHARED_MEMORY_BYTES : MEMORY_BYTES);
         }
         real =
                 new KeyspaceEngines(
-                        main,
+                        new Surroundings(
+                                main.config(),
+                                main.dir(),
+                                sharedDisk(),
+                                main.clock(),
+                                main.metrics(),
+                                main.log()),
                         List.of(WritePath.values())
                                 .get(process.random.nextInt(WritePath.values().length)),
-                        memory);
+                        memory,
+                        LOG_BYTES_MIN);
+    }
+
+    /** The disk with the files of other programs, which would take too much memory to simulate. */
+    private Disk sharedDisk() {
+        InvocationHandler calls =
+                (_, method, arguments) -> {
+                    Long free = process.world.freeBytes(process.machine);
+                    if (free != null && method.getName().equals("fileSystem")) {
+                        return new FileSystemStatus(0, 4096, SHORT_DISK_BYTES, free, free, false);
+                    }
+                    try {
+                        return method.invoke(process.disk, arguments);
+                    } catch (InvocationTargetException e) {
+                        throw Objects.requireNonNull(e.getCause());
+                    }
+                };
+        return (Disk)
+                Proxy.newProxyInstance(
+                        Disk.class.getClassLoader(), new Class<?>[] {Disk.class}, calls);
     }
 
     @Override

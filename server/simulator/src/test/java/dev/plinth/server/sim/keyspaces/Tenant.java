@@ -6,6 +6,7 @@ import dev.plinth.server.sim.LogRecord;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.StoreModel;
 import dev.plinth.server.sim.Violation;
+import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.Arrays;
@@ -13,6 +14,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -129,6 +131,24 @@ final class Tenant {
                                                         Collectors.toMap(
                                                                 ClusterMember::id,
                                                                 ClusterMember::isLearner))));
+    }
+
+    /** Whether the others can fill a replica again: nothing survives the loss of a majority. */
+    boolean canLoseReplica() {
+        return isWhole()
+                && world.catalog().leaving().isEmpty()
+                && world.members().confState().voters().size() >= 3
+                && !world.injuries.endanger(this);
+    }
+
+    /** Whether each replica has the quota that the catalog gives. */
+    boolean followsQuota() {
+        long quota = Objects.requireNonNull(world.catalog().byClusterId(clusterId)).quotaBytes();
+        return present().stream()
+                .allMatch(slot ->
+                        slot.isUp()
+                                && slot.opened().quota().limitBytes()
+                                        == (quota == 0 ? BackendQuota.DEFAULT_BYTES : quota));
     }
 
     boolean isResting() {

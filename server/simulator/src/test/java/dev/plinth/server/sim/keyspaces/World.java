@@ -14,8 +14,10 @@ import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.StoreModel;
 import dev.plinth.server.sim.Timeline;
 import dev.plinth.server.sim.Violation;
+import dev.plinth.server.sim.backup.SimulatedBackups;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.testing.QuietLog;
+import dev.plinth.steward.Stewardship;
 import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -39,24 +41,34 @@ import org.jspecify.annotations.Nullable;
 
 /** The members of one run with their stores, and what is true about them now. */
 final class World {
+    /** Stands for the main store where a cluster ID chooses a store. */
+    static final long MAIN = 0;
+
     /** Slots for members that join later. */
     private static final int SPARE_SLOTS = 2;
 
     final SimulationOptions options;
+    final Plan plan;
     final Timeline time;
     final SimulatedMember[] machines;
     final SimulatedNetwork network;
     final CheckedStore main;
     final Wires wires;
+    final SimulatedBackups backups;
+    final Injuries injuries;
     final Promises promises = new Promises(this);
+    final AccessCheck access = new AccessCheck(this);
 
     private final @Nullable Consumer<String> trace;
     private final Map<Integer, KeyspaceProcess> processes = new TreeMap<>();
+    private final Map<Integer, MemberSupervisor> supervisors = new HashMap<>();
+    private final Map<Integer, Long> shortDisks = new HashMap<>();
     private final Map<Long, Tenant> tenants = new LinkedHashMap<>();
     private final Map<Path, Supplier<StoreModel>> snapshots = new HashMap<>();
     private final SortedMap<String, Integer> counts = new TreeMap<>();
     private Catalog catalog = Catalog.EMPTY;
     private long catalogSerial;
+    private boolean isCalm;
     private int numbers = 1000;
 
     /**
@@ -65,6 +77,7 @@ final class World {
     World(SimulationOptions options, @Nullable Consumer<String> trace) {
         this.options = options;
         this.trace = trace;
+        plan = Plan.of(options);
         time = new Timeline(trace);
         machines = new SimulatedMember[options.members() + SPARE_SLOTS];
         CommittedLog committed = new CommittedLog();
@@ -72,15 +85,28 @@ final class World {
         for (int i = 0; i < machines.length; i++) {
             SimulatedMember machine =
                     new SimulatedMember(
-                            i, time, options, options::clusterFlags, later, committed, log -> log);
+                            i,
+                            time,
+                            options,
+                            (index, url) -> plan.flags(options, index, url),
+                            later,
+                            committed,
+                            log -> log);
             machine.onStart(
                     () -> processes.put(machine.index(), new KeyspaceProcess(this, machine)));
             machines[i] = machine;
+            if (plan.replacesMember()) {
+                supervisors.put(i, new MemberSupervisor(this, machine));
+            }
         }
         network = new SimulatedNetwork(time, options, machines);
         later[0] = network;
         main = new CheckedStore(this, 0, machines, committed, this::emptyModel);
         wires = new Wires(this);
+        backups =
+                SimulatedBackups.withKeyspaces(
+                        time, options, machines, committed, plan.hasBackup());
+        injuries = new Injuries(this);
     }
 
     private StoreModel emptyModel() {
@@ -96,8 +122,19 @@ final class World {
         return SimulationOptions.generator(options.seed(), nextNumber());
     }
 
-    boolean repairsItself() {
-        return options.seed() % 2 == 0;
+    Stewardship newStewardship(SimulatedMember machine) {
+        return new Stewardship(machine.config(), null, machine.clock(), newRandom(), log(machine));
+    }
+
+    /** Ends the time of the faults. */
+    void calm() {
+        isCalm = true;
+        wires.heal();
+        backups.calm();
+    }
+
+    boolean isCalm() {
+        return isCalm;
     }
 
     /** Counts what has happened, to show that a run has done real work. */
@@ -159,6 +196,28 @@ final class World {
         return machine.isUp() ? processes.get(machine.index()) : null;
     }
 
+    /** Null unless the steward may replace members in this run. */
+    @Nullable MemberSupervisor supervisor(SimulatedMember machine) {
+        return supervisors.get(machine.index());
+    }
+
+    /**
+     * Lets other programs take most of a member's disk.
+     *
+     * @param freeBytes what they leave; null when they are gone
+     */
+    void shortenDisk(SimulatedMember machine, @Nullable Long freeBytes) {
+        time.tell(() ->
+                "member %d: free on its disk: %s"
+                        .formatted(machine.index(), freeBytes == null ? "all" : freeBytes));
+        shortDisks.compute(machine.index(), (_, _) -> freeBytes);
+    }
+
+    /** Null unless the disk is short. */
+    @Nullable Long freeBytes(SimulatedMember machine) {
+        return shortDisks.get(machine.index());
+    }
+
     List<KeyspaceProcess> processes() {
         return processes.values().stream().filter(process -> process.machine.isUp()).toList();
     }
@@ -209,6 +268,7 @@ final class World {
             }
         }
         promises.check(catalog);
+        access.changed(catalog);
     }
 
     List<Keyspace> keyspaces(Keyspace.State state) {

@@ -4,20 +4,14 @@ import dev.plinth.server.sim.Nemesis;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.Timeline;
+import dev.plinth.server.sim.files.FileDamage;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.steward.statefulset.ClusterRecord;
 import dev.plinth.steward.statefulset.Kubernetes;
 import dev.plinth.steward.statefulset.SetSize;
-import dev.plinth.walio.io.DiskFile;
-import dev.plinth.walio.io.OpenFlag;
 import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;
-import java.lang.foreign.Arena;
-import java.lang.foreign.ValueLayout;
-import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.random.RandomGenerator;
 
@@ -27,11 +21,6 @@ import java.util.random.RandomGenerator;
  * also is that API server.
  */
 final class SetNemesis implements Kubernetes.Api {
-    private static final int PAGE_BYTES = 4096;
-
-    /** A page that ends with this many zeros has no content in its last byte. */
-    private static final int UNUSED_BYTES = 32;
-
     /** In one of so many runs, faults may take away the intact majority. */
     private static final int RECKLESS_ODDS = 5;
 
@@ -159,52 +148,13 @@ final class SetNemesis implements Kubernetes.Api {
         SimulatedDisk disk = victim.slot.disk();
         try {
             if (kind == 0) {
-                String first =
-                        disk.list(dir.wal()).stream()
-                                .filter(name -> name.endsWith(".wal"))
-                                .sorted()
-                                .findFirst()
-                                .orElseThrow();
-                change(disk, dir.wal().resolve(first), List.of(40L));
+                FileDamage.toLog(disk, dir);
             } else {
-                change(disk, dir.database(), endsOfPages(disk.content(dir.database())));
+                FileDamage.toPages(disk, dir, random);
             }
         } catch (IOException | PowerLossException _) {
             // Another fault was planned for this disk, and has come first.
             victim.kill(SimulatedMember.End.POWER_LOSS);
-        }
-    }
-
-    /** A member checks a page only once, so the content must stay for those that it has checked. */
-    private List<Long> endsOfPages(byte[] database) {
-        int odds = 1 + random.nextInt(4);
-        List<Long> ends = new ArrayList<>();
-        for (int end = 3 * PAGE_BYTES; end <= database.length; end += PAGE_BYTES) {
-            if (Arrays.equals(
-                            database,
-                            end - UNUSED_BYTES,
-                            end,
-                            new byte[UNUSED_BYTES],
-                            0,
-                            UNUSED_BYTES)
-                    && random.nextInt(odds) == 0) {
-                ends.add(end - 1L);
-            }
-        }
-        return ends;
-    }
-
-    private static void change(SimulatedDisk disk, Path path, List<Long> offsets)
-            throws IOException {
-        byte[] content = disk.content(path);
-        try (Arena arena = Arena.ofConfined();
-                DiskFile file = disk.open(path, 0, OpenFlag.WRITE)) {
-            for (long offset : offsets) {
-                file.pwrite(
-                        arena.allocateFrom(ValueLayout.JAVA_BYTE, (byte) ~content[(int) offset]),
-                        offset);
-            }
-            file.fsync();
         }
     }
 

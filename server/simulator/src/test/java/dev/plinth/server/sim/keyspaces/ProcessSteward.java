@@ -1,0 +1,187 @@
+package dev.plinth.server.sim.keyspaces;
+
+import dev.plinth.server.boot.WholeMember;
+import dev.plinth.server.boot.extension.KeyspaceHost;
+import dev.plinth.server.boot.extension.MemberExtension;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.clients.api.Defragmenter;
+import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.sim.Violation;
+import dev.plinth.server.state.cluster.Membership;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.steward.KeyspaceSteward;
+import dev.plinth.steward.Routes;
+import dev.plinth.steward.Steward;
+import dev.plinth.steward.Stewardship;
+import dev.plinth.steward.repair.Scrub;
+import dev.plinth.steward.survey.Peers;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/** The stewards of one member and of its replicas, wired as in {@code StewardExtension}. */
+final class ProcessSteward {
+    private final KeyspaceProcess process;
+    private final World world;
+    private final Stewardship stewardship;
+    private final Steward main;
+
+    /** By cluster ID, with {@link World#MAIN} for the main store. */
+    private final Map<Long, Routes> routes = new HashMap<>();
+
+    ProcessSteward(KeyspaceProcess process, Stewardship stewardship) {
+        this.process = process;
+        this.world = process.world;
+        this.stewardship = stewardship;
+        WholeMember member = process.machine.up();
+        Stewardship.Staff staff;
+        try {
+            stewardship.opened(member.opened());
+            staff = stewardship.staff(member.opened(), new MainHost(member), peers(World.MAIN));
+        } catch (StartException e) {
+            throw new Violation("start", e);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        routes.put(World.MAIN, staff.routes());
+        main = staff.steward();
+        main.wakeWith(process.drive(main));
+        Scrub scrub = Objects.requireNonNull(staff.scrub());
+        member.opened().parts().onClose("scrub's files", scrub);
+        var _ = process.drive(scrub);
+    }
+
+    private Peers peers(long clusterId) {
+        return new StewardCalls(world, process.machine, clusterId, task -> process.run(task::run));
+    }
+
+    CompletionStage<Set<Long>> fitToLead() {
+        return main.fitToLead();
+    }
+
+    /** Null unless that store runs here. */
+    @Nullable Routes routes(long clusterId) {
+        return routes.get(clusterId);
+    }
+
+    MemberExtension forKeyspace(KeyspaceHost keyspace) {
+        return new MemberExtension() {
+            private @Nullable KeyspaceSteward own;
+
+            @Override
+            public void attach(RunningMember replica) throws StartException {
+                long clusterId = replica.opened().membership().clusterId();
+                try {
+                    own =
+                            stewardship.staffOfKeyspace(
+                                    replica.opened(), new ReplicaHost(replica), peers(clusterId));
+                } catch (IOException e) {
+                    throw new StartException("cannot access member directory", e);
+                }
+                routes.put(clusterId, own.staff().routes());
+                replica.opened().parts().onClose("routes", () -> routes.remove(clusterId));
+            }
+
+            @Override
+            public void start(RunningMember replica) {
+                Objects.requireNonNull(own).start(replica, keyspace);
+            }
+
+            @Override
+            public void stopping(boolean isSignalled) {
+                Objects.requireNonNull(own).staff().steward().stop();
+            }
+        };
+    }
+
+    private final class MainHost implements Stewardship.Host {
+        private final WholeMember member;
+
+        MainHost(WholeMember member) {
+            this.member = member;
+        }
+
+        @Override
+        public PeerTransport transport() {
+            return member.transport();
+        }
+
+        @Override
+        public ClusterCalls cluster() {
+            return member.cluster();
+        }
+
+        @Override
+        public Executor computations() {
+            return process.threads.computations();
+        }
+
+        @Override
+        public void defragment(long patienceNanos) {
+            var _ = member.backend().defragment();
+        }
+
+        @Override
+        public void startAgain(boolean isRepair) {
+            process.startAgain();
+        }
+
+        @Override
+        public void fail(Throwable cause) {
+            world.fail(new Violation("steward", cause));
+        }
+    }
+
+    private final class ReplicaHost implements Stewardship.Host {
+        private final RunningMember replica;
+
+        ReplicaHost(RunningMember replica) {
+            this.replica = replica;
+        }
+
+        @Override
+        public PeerTransport transport() {
+            return replica.transport();
+        }
+
+        @Override
+        public ClusterCalls cluster() {
+            return replica.services().cluster().members();
+        }
+
+        @Override
+        public Executor computations() {
+            return replica.services().threads().computations();
+        }
+
+        @Override
+        public void defragment(long patienceNanos) throws RefusedException {
+            world.count("steward defragments");
+            new Defragmenter(replica.services()).run(patienceNanos);
+        }
+
+        @Override
+        public void startAgain(boolean isRepair) {
+            Membership group = replica.opened().membership();
+            Tenant tenant = world.tenant(group.clusterId());
+            if (!tenant.isDamaged(group.localId())) {
+                world.fail(new Violation("steward", "it gives up an intact replica of " + tenant));
+            }
+            world.count("steward gives up replica");
+            replica.startAgain(isRepair);
+        }
+
+        @Override
+        public void fail(Throwable cause) {
+            world.fail(new Violation("steward", cause));
+        }
+    }
+}
