@@ -9,6 +9,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,7 +57,10 @@ final class Activation {
                 replica != null && replica.isAnnounced()
                         ? missing(desk, keyspace, desk.kept().group(replica))
                         : null;
-        if (missing != null && (missing.isEmpty() || mayEndWithout(missing, keyspace))) {
+        if (replica != null
+                && missing != null
+                && (missing.isEmpty() || mayEndWithout(missing, keyspace))
+                && keepsMajority(replica)) {
             completeSinceNanos = completeSinceNanos == null ? chores.now() : completeSinceNanos;
             long waitNanos =
                     (isFounder ? 0 : DEPUTY_NANOS) + (missing.isEmpty() ? 0 : ABSENT_NANOS);
@@ -77,6 +81,17 @@ final class Activation {
             return true;
         }
         return false;
+    }
+
+    /** A removal does not wait for a group that is being created and has no leader. */
+    private boolean keepsMajority(Replica replica) {
+        return hasMajority(desk.kept().group(replica), staying());
+    }
+
+    private Set<Long> staying() {
+        return desk.main().members().members().keySet().stream()
+                .filter(id -> !desk.store().isLeaving(id))
+                .collect(Collectors.toSet());
     }
 
     /**
@@ -107,7 +122,7 @@ final class Activation {
             return;
         }
         Group group = desk.kept().group(replica);
-        List<Long> staying = members.stream().filter(id -> !desk.store().isLeaving(id)).toList();
+        Set<Long> staying = staying();
         if ((isUnconfirmed || group.leaderId() == replica.id())
                 && group.voters().contains(replica.id())
                 && group.voters().stream().allMatch(id -> isOnAny(id, staying))) {

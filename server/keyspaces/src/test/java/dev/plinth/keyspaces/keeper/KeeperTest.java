@@ -238,6 +238,22 @@ class KeeperTest {
     }
 
     @Test
+    void groupWithoutAMajorityDoesNotBecomeActive_althoughNoVoterIsMissing() {
+        var _ = creating("shop");
+        assertTrue(cluster.runUntil(() -> cluster.truth().catalog().byName("shop") != null, 0));
+        long id = requireNonNull(cluster.truth().catalog().byName("shop")).clusterId();
+        three.kill();
+        cluster.run(1);
+        requireVoters(id, 1L, 2L);
+        two.kill();
+        cluster.members.remove(two);
+        cluster.members.remove(three);
+        cluster.announce();
+        cluster.run(61);
+        requireVoters(create("shop"), 1L);
+    }
+
+    @Test
     void replicasStartWithoutTheMainStoresQuorum() {
         long id = create("shop");
         cluster.members.forEach(FakeMember::saveCheckpoint);
