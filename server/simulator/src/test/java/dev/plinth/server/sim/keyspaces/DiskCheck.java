@@ -67,11 +67,13 @@ final class DiskCheck {
             share.measure();
             charges.put(replica.opened().around().dir().root(), share.usedBytes());
         }
-        for (Keyspace kept : process.world.keyspaces(Keyspace.State.DELETED)) {
-            charges.put(
-                    ReplicaNemesis.directory(
-                            process.machine, process.world.tenant(kept.clusterId())),
-                    Long.MAX_VALUE);
+        for (Tenant tenant : process.world.tenants()) {
+            Keyspace keyspace = process.world.catalog().byClusterId(tenant.clusterId);
+            if (keyspace == null
+                    ? process.reportsInherited(tenant)
+                    : keyspace.state() == Keyspace.State.DELETED) {
+                charges.put(ReplicaNemesis.directory(process.machine, tenant), Long.MAX_VALUE);
+            }
         }
         for (String name : list(process.disk, folder)) {
             long bytes = bytesOf(process.machine, folder.resolve(name));

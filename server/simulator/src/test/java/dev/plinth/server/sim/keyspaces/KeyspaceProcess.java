@@ -165,6 +165,18 @@ final class KeyspaceProcess {
         }
     }
 
+    /**
+     * Whether it reports the files of a keyspace that has expired while the steward replaced this
+     * member. The new member cannot know that they may go, and leaves them to the operator.
+     */
+    boolean reportsInherited(Tenant tenant) {
+        MemberSupervisor supervisor = world.supervisor(machine);
+        return supervisor != null
+                && supervisor.hasReplacedMember()
+                && String.valueOf(view.trouble(tenant.clusterId))
+                        .contains("does not list the keyspace");
+    }
+
     ProcessSteward steward() {
         return Objects.requireNonNull(steward);
     }

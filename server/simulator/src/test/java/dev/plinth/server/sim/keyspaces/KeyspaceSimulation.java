@@ -352,10 +352,13 @@ public final class KeyspaceSimulation {
 
     private boolean isOverdue(Tenant tenant) {
         Keyspace keyspace = world.catalog().byClusterId(tenant.clusterId);
-        if (keyspace == null) {
-            return world.present().stream()
-                    .anyMatch(machine ->
-                            machine.disk().exists(ReplicaNemesis.directory(machine, tenant)));
+        // A record may have to stay, so that its clients do not reach another store.
+        if (keyspace == null
+                || (keyspace.isExpired() && world.catalog().access().needsRecordOf(keyspace))) {
+            return world.processes().stream()
+                    .anyMatch(process ->
+                            process.disk.exists(ReplicaNemesis.directory(process.machine, tenant))
+                                    && !process.reportsInherited(tenant));
         }
         return keyspace.state() == Keyspace.State.DELETED
                 && keyspace.keepUntilMillis()
@@ -390,13 +393,25 @@ public final class KeyspaceSimulation {
         time.tell(() -> world.members().confState() + ", leaving " + world.catalog().leaving());
         time.tell(() ->
                 "settled %s, healed %s, main store quiet %s and backed up %s, keyspaces backed up %s, overdue %s"
-                        .formatted(isSettled(), world.injuries.areHealed(), world.main.isQuiet(), world.backups.isUpToDate(), backupCheck.isUpToDate(), world.tenants().stream().filter(this::isOverdue).toList()));
+                        .formatted(
+                                isSettled(),
+                                world.injuries.areHealed(),
+                                world.main.isQuiet(),
+                                world.backups.isUpToDate(),
+                                backupCheck.isUpToDate(),
+                                world.tenants().stream().filter(this::isOverdue).toList()));
         world.present().forEach(machine -> time.tell(machine::state));
         for (Keyspace keyspace : world.catalog().keyspaces()) {
             Tenant tenant = world.tenant(keyspace.clusterId());
             time.tell(() ->
                     "%s is %s, whole %s, quiet %s, resting %s, alarms %s"
-                            .formatted(tenant, keyspace.state(), tenant.isWhole(), tenant.store.isQuiet(), tenant.isResting(), tenant.store.alarms()));
+                            .formatted(
+                                    tenant,
+                                    keyspace.state(),
+                                    tenant.isWhole(),
+                                    tenant.store.isQuiet(),
+                                    tenant.isResting(),
+                                    tenant.store.alarms()));
             tenant.present().forEach(slot -> time.tell(slot::state));
         }
     }

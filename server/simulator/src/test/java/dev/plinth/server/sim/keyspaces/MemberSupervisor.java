@@ -42,6 +42,7 @@ final class MemberSupervisor implements SimulatedMember.Supervisor {
     /** Changes whenever a process ends, or begins with its next member. */
     private int epoch;
 
+    private boolean hasReplacedMember;
     private boolean hasFailedToOpen;
     private boolean isStartingAgain;
 
@@ -56,6 +57,10 @@ final class MemberSupervisor implements SimulatedMember.Supervisor {
 
     Stewardship stewardship() {
         return Objects.requireNonNull(process);
+    }
+
+    boolean hasReplacedMember() {
+        return hasReplacedMember;
     }
 
     /** Null unless the process waits for its next member. */
@@ -106,6 +111,7 @@ final class MemberSupervisor implements SimulatedMember.Supervisor {
                                 "member " + machine.index() + " gives up its files too early"));
             }
             world.count("steward replaces member");
+            hasReplacedMember = true;
         }
         open(plan.cluster());
     }
