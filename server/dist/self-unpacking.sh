@@ -16,9 +16,10 @@ if { read -r installed _ </opt/plinth/checksum; } 2>/dev/null && [ "$installed" 
   exec "/opt/plinth/bin/$program" "$@"
 fi
 
-# A seccomp filter may kill whoever makes a pipe, so a subshell tries it first.
-# shellcheck disable=SC3045  # all shells have -c
-if ! { (ulimit -c 0 && : "$(:)") && true; } 2>/dev/null; then
+# A seccomp filter may kill whoever makes a pipe, so a subshell tries it first. If the call only fails, bash goes on
+# with an empty result.
+# shellcheck disable=SC3045,SC2116  # all shells have -c; echo tries the pipe
+if ! { (ulimit -c 0 && [ "$(echo a)" = a ]) && true; } 2>/dev/null; then
   echo "$program: this single file needs pipes, which a filter of system calls forbids here; add pipe and pipe2 to" \
     "SystemCallFilter, or install Plinth's archive or package" >&2
   exit 1

@@ -115,6 +115,18 @@ class UnitsBesideEtcdIT extends BesideEtcd {
                                     + GET
                                     + "get key; ls"),
                     new Scenario(
+                            "@ipc fails, and the shell is bash",
+                            "mounts 'mount --bind /bin/bash /bin/sh'; filter SystemCallFilter=~@ipc SystemCallErrorNumber=EPERM\n"
+                                    + GET
+                                    + "get key"),
+                    new Scenario(
+                            "@ipc is forbidden, and a killed start had the same process ID",
+                            NO_TEMPORARY_FILES
+                                    + "export TMPDIR=$WORK; wrap+=(sh -c 'mkdir $TMPDIR/plinth.$$; exec \"$@\"' sh)\n"
+                                    + "filter SystemCallFilter=~@ipc\n"
+                                    + GET
+                                    + "get key"),
+                    new Scenario(
                             "@ipc is forbidden, and nothing is writable",
                             NO_TEMPORARY_FILES
                                     + "unset TMPDIR; filter SystemCallFilter=~@ipc\n"
