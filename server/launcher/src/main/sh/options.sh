@@ -146,11 +146,19 @@ find_free_descriptor() {
   return 1
 }
 
+# Whether Java may execute itself again to set LD_LIBRARY_PATH, which puts the contents of files of arguments on its
+# command line. It does so with the C library musl, and if that variable leads to another JVM.
+may_java_restart() {
+  case ${LD_LIBRARY_PATH:-} in *lib/server* | *lib/client*) return 0 ;; esac
+  [ -e "$system_root/lib/ld-musl-x86_64.so.1" ] || [ -e "$system_root/lib/ld-musl-aarch64.so.1" ]
+}
+
 # Puts the secret options into a pipe, and sets "secrets_flag" to the argument that makes Java read it. If that is not
 # possible, they go into JAVA_TOOL_OPTIONS, which Java prints on standard error.
 pass_secrets() {
   secrets_flag=
-  [ -n "$secret_options" ] && [ -n "$allows_pipes" ] && [ -e /proc/self/fd/0 ] && find_free_descriptor || return 0
+  [ -n "$secret_options" ] && [ -n "$allows_pipes" ] && [ -e /proc/self/fd/0 ] && ! may_java_restart &&
+    find_free_descriptor || return 0
   eval "command exec $descriptor<<END$newline\$secret_options${newline}END" || return 0
   secrets_flag=@/proc/self/fd/$descriptor secret_options=
 }

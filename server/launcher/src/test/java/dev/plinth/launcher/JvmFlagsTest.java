@@ -204,6 +204,19 @@ class JvmFlagsTest {
                 .containsExactly(file);
     }
 
+    /** In these cases, Java executes itself again with the contents of the pipe as arguments. */
+    @Test
+    void secretsStayInTheEnvironmentIfJavaWouldShowThePipe() throws IOException {
+        String start = "pass_secrets; hide_java_variables; echo ${JAVA_TOOL_OPTIONS:-pipe}";
+        Map<String, String> variables =
+                Map.of("JAVA_TOOL_OPTIONS", "-Dpassword=a", "allows_pipes", "yes");
+        assertThat(words(start, variables)).containsExactly("pipe");
+        assertThat(words("LD_LIBRARY_PATH=/opt/jdk/lib/server; " + start, variables))
+                .containsExactly("\"-Dpassword=a\"");
+        write("lib/ld-musl-x86_64.so.1", "");
+        assertThat(words(start, variables)).containsExactly("\"-Dpassword=a\"");
+    }
+
     @Test
     void ourDiagnosticFlagsStayUnlockedIfTheUserUnlocksThemLater() throws IOException {
         String unlock = "-XX:+UnlockDiagnosticVMOptions";
