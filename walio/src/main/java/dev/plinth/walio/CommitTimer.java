@@ -1,6 +1,6 @@
 package dev.plinth.walio;
 
-/** Start time of the running commit. The log writer sets it; any thread may read it. */
+/** Start times of the running and the last commit. The log writer sets them; any thread reads. */
 final class CommitTimer {
     /** Means that no commit is running. */
     private static final long NONE = 0;
@@ -11,16 +11,24 @@ final class CommitTimer {
      */
     private volatile long startedNanos = NONE;
 
+    private volatile long lastStartedNanos = NONE;
+
     void start(long nowNanos) {
         startedNanos = nowNanos == NONE ? 1 : nowNanos; // 1 ns does not matter
     }
 
     void stop() {
+        lastStartedNanos = startedNanos;
         startedNanos = NONE;
     }
 
     boolean isRunning() {
         return startedNanos != NONE;
+    }
+
+    long lastAgeNanos(long nowNanos) {
+        long started = lastStartedNanos;
+        return started == NONE ? Long.MAX_VALUE : Math.max(0, nowNanos - started);
     }
 
     long runningNanos(long nowNanos) {

@@ -629,6 +629,14 @@ public final class WriteAheadLog implements AutoCloseable {
     }
 
     /**
+     * How long ago the last commit that has ended began, in nanoseconds; {@link Long#MAX_VALUE} if
+     * none has ended since the log was opened. Any thread.
+     */
+    public long lastCommitAgeNanos() {
+        return timer.lastAgeNanos(clock.monotonicNanos());
+    }
+
+    /**
      * Whether there is no space for the next segment, so the disk is about to be full. The current
      * segment still accepts writes until it is full. Any thread.
      */

@@ -352,6 +352,7 @@ class WriteAheadLogTest {
             log.commit();
             assertThat(seen).containsExactly(3_000_000_000L);
             assertThat(log.commitRunningNanos()).isZero();
+            assertThat(log.lastCommitAgeNanos()).isEqualTo(3_000_000_000L);
         }
     }
 

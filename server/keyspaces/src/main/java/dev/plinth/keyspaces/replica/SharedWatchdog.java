@@ -12,7 +12,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Watches the logs of all stores of a member. They share a disk, and an idle store has no write of
- * its own that would show that the disk hangs. Any thread.
+ * its own that would show that the disk hangs. A sync no longer counts once a clearly later one has
+ * ended: the trouble is then that of one store, and must not take the member from the others. Any
+ * thread.
  */
 final class SharedWatchdog implements DiskWatchdog {
     /** A report asks once for each keyspace, so each question must not look at all logs. */
@@ -50,12 +52,25 @@ final class SharedWatchdog implements DiskWatchdog {
         long now = clock.monotonicNanos();
         if (now - lookedNanos >= LOOK_NANOS) {
             lookedNanos = now;
-            longestNanos =
-                    logs.stream().mapToLong(WriteAheadLog::commitRunningNanos).max().orElse(0);
+            longestNanos = longestStallNanos();
         }
         return longestNanos < limitNanos
                 ? null
                 : "this member's disk hangs: the sync of a log has been running for "
                         + GoDuration.format(longestNanos);
+    }
+
+    private long longestStallNanos() {
+        long workedAgoNanos =
+                logs.stream()
+                        .mapToLong(WriteAheadLog::lastCommitAgeNanos)
+                        .min()
+                        .orElse(Long.MAX_VALUE);
+        // A disk that begins to hang may still complete a sync that came a moment later.
+        return logs.stream()
+                .mapToLong(WriteAheadLog::commitRunningNanos)
+                .filter(nanos -> nanos - limitNanos / 2 < workedAgoNanos)
+                .max()
+                .orElse(0);
     }
 }

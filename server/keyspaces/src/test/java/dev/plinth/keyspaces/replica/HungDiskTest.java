@@ -17,6 +17,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,9 +31,9 @@ class HungDiskTest {
     private final AtomicLong skippedNanos = new AtomicLong();
     private final CompletableFuture<Void> hung = new CompletableFuture<>();
     private final CompletableFuture<Void> thawed = new CompletableFuture<>();
-    private volatile boolean isFrozen;
+    private volatile Predicate<String> isFrozen = _ -> false;
 
-    /** While it is frozen, commits to the log of keyspace "busy" hang. */
+    /** Commits to its frozen paths hang. */
     private final class FreezingDisk extends ForwardingDisk {
         FreezingDisk() {
             super(new LinuxDisk());
@@ -44,14 +46,26 @@ class HungDiskTest {
                 public void pwriteDsync(
                         MemorySegment source, long offset, long length, long position)
                         throws IOException {
-                    if (isFrozen && path.toString().contains("/busy.")) {
-                        hung.complete(null);
+                    if (isFrozen.test(path.toString())) {
+                        if (isOfBusy(path.toString())) {
+                            hung.complete(null);
+                        }
                         thawed.join();
                     }
                     super.pwriteDsync(source, offset, length, position);
                 }
             };
         }
+    }
+
+    private static boolean isOfBusy(String path) {
+        return path.contains("/busy.");
+    }
+
+    /** The put may time out. */
+    private static CompletableFuture<Void> beginPut(Watched store) {
+        return CompletableFuture.runAsync(() -> store.put("k", "v"), Thread::startVirtualThread)
+                .exceptionally(_ -> null);
     }
 
     private TestHost host(String name) throws Exception {
@@ -85,11 +99,8 @@ class HungDiskTest {
             host.replicas.shareWatchdogWith(main.replica().opened(), others);
             assertThat(KeyspaceObstacles.of(idle.replica())).isEmpty();
 
-            isFrozen = true;
-            // The put may time out.
-            CompletableFuture<Void> put =
-                    CompletableFuture.runAsync(() -> busy.put("k", "v"), Thread::startVirtualThread)
-                            .exceptionally(_ -> null);
+            isFrozen = _ -> true;
+            CompletableFuture<Void> put = beginPut(busy);
             try {
                 hung.join();
                 pass(8);
@@ -108,6 +119,35 @@ class HungDiskTest {
             pass(1);
             assertThat(KeyspaceObstacles.of(idle.replica())).isEmpty();
             assertThat(others.diskStall()).isNull();
+        }
+    }
+
+    @Test
+    void logThatHangsAloneDoesNotTakeTheMemberFromTheOtherStores() throws Exception {
+        try (TestHost host = host("a");
+                TestHost second = host("b")) {
+            Watched neighbour = found(host, "neighbour", 1);
+            Watched busy = found(host, "busy", 2);
+            Watched main = found(second, "quiet", 3);
+            OtherStores others = new OtherStores();
+            host.replicas.shareWatchdogWith(main.replica().opened(), others);
+
+            isFrozen = HungDiskTest::isOfBusy;
+            CompletableFuture<Void> put = beginPut(busy);
+            try {
+                hung.join();
+                pass(4);
+                neighbour.put("k", "v");
+                pass(20);
+                assertThat(others.diskStall()).isNull();
+                assertThat(KeyspaceObstacles.of(neighbour.replica())).isEmpty();
+                assertThat(KeyspaceObstacles.of(busy.replica()))
+                        .extracting(KeyspaceObstacles.Found::reason)
+                        .contains("disk-stall");
+            } finally {
+                thawed.complete(null);
+            }
+            put.join();
         }
     }
 }

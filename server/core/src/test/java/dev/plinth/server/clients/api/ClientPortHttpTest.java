@@ -101,6 +101,9 @@ final class ClientPortHttpTest extends OpenClientPort {
         assertThat(send("GET", "/livez/disk_stall", "").body()).contains("the disk hangs");
         assertThat(send("GET", "/readyz", "").statusCode()).isEqualTo(503);
         assertThat(send("GET", "/livez", "").statusCode()).isEqualTo(200);
+        // This is kubeadm's older liveness probe.
+        assertThat(send("GET", "/health?exclude=NOSPACE&serializable=true", "").statusCode())
+                .isEqualTo(200);
     }
 
     @Test
