@@ -10,6 +10,7 @@ import dev.plinth.server.backup.archive.Draft;
 import dev.plinth.server.backup.archive.History;
 import dev.plinth.server.backup.archive.Ids;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.ShareExceededException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,6 +46,15 @@ final class Copier {
 
         Copy.Run run() {
             return new Copy.Run(draft.segment(), draft.id(), parts);
+        }
+
+        /** Frees its memory. A part that is not stored will be read again. */
+        void dropPart() {
+            if (part != null) {
+                part = null;
+                scan.rewind();
+            }
+            scan.dropBuffer();
         }
     }
 
@@ -97,6 +107,13 @@ final class Copier {
     boolean doWork() throws IOException {
         try {
             return step();
+        } catch (ShareExceededException e) {
+            // This may last for days, in which the other keyspaces need the place.
+            if (job != null) {
+                job.dropPart();
+            }
+            leavePlace();
+            throw e;
         } finally {
             if (job == null) {
                 leavePlace();
@@ -111,12 +128,11 @@ final class Copier {
 
     private boolean takePlace() {
         Backup.Shared shared = context.shared();
-        hasPlace = shared != null && shared.copies().tryAcquire();
-        isWaiting = shared != null && !hasPlace;
-        return !isWaiting;
+        hasPlace = hasPlace || (shared != null && shared.copies().tryAcquire());
+        return hasPlace || shared == null;
     }
 
-    /** Call this after the last step. */
+    /** Also call this after the last step. */
     void leavePlace() {
         Backup.Shared shared = context.shared();
         if (hasPlace && shared != null) {
@@ -129,11 +145,15 @@ final class Copier {
         Job running = job;
         if (running == null) {
             isWaiting = false;
-            return isDue() && takePlace() && start();
+            if (!isDue()) {
+                return false;
+            }
+            isWaiting = !takePlace();
+            return !isWaiting && start();
         }
         Moment ready = running.ready;
         return ready == null
-                ? running.prepared.isDone() && writePart(running)
+                ? running.prepared.isDone() && takePlace() && writePart(running)
                 : complete(running, ready);
     }
 

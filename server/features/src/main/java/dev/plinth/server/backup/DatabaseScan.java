@@ -46,6 +46,11 @@ final class DatabaseScan {
 
     private ByteBuffer part = ByteBuffer.allocate(0);
 
+    // Where the last part began.
+    private List<SchemaBucket> earlierBuckets = List.of();
+    private byte @Nullable [] earlierNext;
+    private byte @Nullable [] earlierRevisionsBelow;
+
     /**
      * @param revision the last one to read
      */
@@ -86,6 +91,9 @@ final class DatabaseScan {
 
     /** Returns the next rows, which are valid until the next call. */
     Chunk nextPart() {
+        earlierBuckets = List.copyOf(buckets);
+        earlierNext = next;
+        earlierRevisionsBelow = revisionsBelow;
         try (ReadTransaction read = backend.flushedRead()) {
             part.clear();
             UsedPages used = new UsedPages();
@@ -98,6 +106,19 @@ final class DatabaseScan {
             used.recheck();
             return new Chunk(part.array(), part.position());
         }
+    }
+
+    /** Goes back to where the last part began, as if it had never been read. */
+    void rewind() {
+        buckets.clear();
+        buckets.addAll(earlierBuckets);
+        next = earlierNext;
+        revisionsBelow = earlierRevisionsBelow;
+    }
+
+    /** Frees the memory of the last part. */
+    void dropBuffer() {
+        part = ByteBuffer.allocate(0);
     }
 
     private void readSmallBucket(ReadTransaction read, UsedPages used) {

@@ -1,5 +1,6 @@
 package dev.plinth.server.testing;
 
+import dev.plinth.server.backup.archive.ShareExceededException;
 import dev.plinth.server.backup.archive.Target;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -10,6 +11,7 @@ import java.util.NavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 
 /** A target for backups in memory, whose calls can fail. */
 public final class MemoryTarget implements Target {
@@ -21,6 +23,9 @@ public final class MemoryTarget implements Target {
 
     /** Says for each stored object whether the response is lost. */
     public BooleanSupplier losesResponse = () -> false;
+
+    /** Says for the name of each new object whether its keyspace has used up its share. */
+    public Predicate<String> exceedsShare = _ -> false;
 
     /** Like a bucket with a retention policy. */
     public boolean refusesDeletions;
@@ -47,6 +52,9 @@ public final class MemoryTarget implements Target {
     @Override
     public void put(String name, byte[] data, int length) throws IOException {
         check(refuses.getAsBoolean());
+        if (exceedsShare.test(name)) {
+            throw new ShareExceededException("the room is kept for the other stores");
+        }
         dearRequests.incrementAndGet();
         objects.put(name, Arrays.copyOf(data, length));
         check(losesResponse.getAsBoolean());

@@ -29,6 +29,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The backups of keyspaces, which only get the steps that their events and alarms bring about. */
 class KeyspaceBackupTest {
@@ -385,6 +387,33 @@ class KeyspaceBackupTest {
             assertThat(site.target.names("/copies/")).hasSize(copies);
         }
         assertThat(site.copies.availablePermits()).isEqualTo(places);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"_000000", "_000001", "_000002", "/copies/"})
+    void copyBeyondItsShareLeavesItsPlaceToOthers_andGoesOnLater(String refused)
+            throws IOException {
+        int places = site.copies.availablePermits();
+        Group shop = new Group("a");
+        for (int i = 0; i < 5; i++) {
+            shop.put(Integer.toString(i).repeat(9000));
+        }
+        site.target.exceedsShare = name -> name.contains(refused);
+        var _ = shop.member.backup.hurry(/* withCopy= */ true);
+        pass(2 * MINUTE);
+        assertThat(shop.member.backup.status().toString()).contains("the other stores");
+        assertThat(site.copies.drainPermits()).isEqualTo(places);
+
+        site.target.exceedsShare = _ -> false;
+        int parts = site.target.names("/parts/").size();
+        pass(MINUTE);
+        assertThat(site.target.names("/parts/")).hasSize(parts);
+        site.copies.release(places);
+        pass(MINUTE);
+        assertThat(site.target.names("/copies/")).hasSize(2);
+        assertThat(site.copies.availablePermits()).isEqualTo(places);
+        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(shop.member.state());
+        assertThat(site.warnings).isEmpty();
     }
 
     @Test

@@ -32,14 +32,14 @@ final class FolderShare {
      * Charges the folder for a new object.
      *
      * @param roomBytes what backups may still use once the object is stored
-     * @throws IOException if the folder has used up its share
+     * @throws ShareExceededException if the folder has used up its share
      */
     synchronized void charge(int length, long roomBytes) throws IOException {
         if (bytes == UNKNOWN || (bytes + length) / TIMES_THE_ROOM > roomBytes) {
             bytes = measure();
         }
         if ((bytes + length) / TIMES_THE_ROOM > roomBytes) {
-            throw new IOException(
+            throw new ShareExceededException(
                     folder
                             + " takes "
                             + (bytes >> 20)

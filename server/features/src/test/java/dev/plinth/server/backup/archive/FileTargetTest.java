@@ -45,7 +45,7 @@ class FileTargetTest {
         Target main = target(List.of(folder, folder));
         Target greedy = main.within("keyspaces/greedy");
         put(greedy, 0, 24);
-        assertThatThrownBy(() -> put(greedy, 24, 25)).hasMessageContaining("the other stores");
+        assertThatThrownBy(() -> put(greedy, 24, 25)).isInstanceOf(ShareExceededException.class);
         assertThatThrownBy(() -> put(main.within("keyspaces/greedy"), 24, 25))
                 .as("after a restart")
                 .hasMessageContaining("the other stores");
