@@ -250,13 +250,16 @@ public final class Reception {
         Replica replica = keyspaces.replica(clusterId);
         boolean hasEnded = replica != null && replica.end() != null;
         boolean isActive = keyspace.state() == State.ACTIVE;
-        if (isActive && !isHeld && replica != null && !hasEnded && keyspaces.isReady(replica)) {
+        boolean isReady = replica != null && !hasEnded && keyspaces.isReady(replica);
+        if (replica != null && isReady && isActive && !isHeld) {
             return new ToReplica(replica);
         }
         if (keyspace.isOrphan()) {
             return new Refused(Refusal.NOT_RUNNING);
         }
-        keyspaces.clientWaits(clusterId);
+        if (!isReady) {
+            keyspaces.clientWaits(clusterId);
+        }
         // A refused client would try again only after a second or more.
         if (mayWait && !hasEnded && keyspaces.trouble(clusterId) == null) {
             return new Waiting(clusterId);
