@@ -14,19 +14,23 @@ import dev.plinth.server.state.result.RefusedException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Carries out the operator's changes. */
 final class Control implements KeyspaceControl {
-    /** A deletion needs only the quorum, so it does not wait long for a member that is silent. */
-    private static final long CLOCKS_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** Some changes need only the quorum, so they do not wait long for a member that is silent. */
+    private static final long SURVEY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** An undelete that waits for this member's replica. */
     private record Start(long clusterId, CompletableFuture<Void> done) {}
@@ -133,7 +137,7 @@ final class Control implements KeyspaceControl {
 
     @Override
     public CompletionStage<Void> delete(long clusterId, long keepMillis) {
-        return this.<Survey>inTurn(this::askForClocks)
+        return surveyBriefly(0)
                 .thenApply(survey -> survey.allowingForLag(keepMillis, desk.clock().wallMillis()))
                 .thenCompose(millis ->
                         change(
@@ -143,14 +147,20 @@ final class Control implements KeyspaceControl {
                                         /* isOnlyIfCreating= */ false)));
     }
 
-    private void askForClocks(CompletableFuture<Survey> done) {
-        var _ = Survey.make(desk.main(), desk.host().peers(), 0).thenAccept(done::complete);
-        desk.turns().after(CLOCKS_NANOS, () -> done.complete(Survey.NOBODY));
+    private CompletionStage<Survey> surveyBriefly(long clusterId) {
+        return inTurn(done -> {
+            var _ =
+                    Survey.make(desk.main(), desk.host().peers(), clusterId)
+                            .thenAccept(done::complete);
+            desk.turns().after(SURVEY_NANOS, () -> done.complete(Survey.NOBODY));
+        });
     }
 
     @Override
     public CompletionStage<Void> undelete(long clusterId) {
-        return change(new Change.Undelete(clusterId))
+        return surveyBriefly(clusterId)
+                .thenCompose(survey -> requireFiles(clusterId, survey))
+                .thenCompose(_ -> change(new Change.Undelete(clusterId)))
                 .thenCompose(_ -> {
                     Keyspace keyspace = desk.store().get(clusterId);
                     // Both waits begin now, so that they share one time limit.
@@ -158,6 +168,36 @@ final class Control implements KeyspaceControl {
                     return confirmed(keyspace == null ? Address.NONE : keyspace.address())
                             .thenCompose(_ -> started);
                 });
+    }
+
+    /** The catalog knows which voters are still members, but not which have lost their files. */
+    private CompletionStage<Void> requireFiles(long clusterId, Survey survey) {
+        Keyspace keyspace = desk.store().get(clusterId);
+        if (keyspace == null || keyspace.isExpired()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        Set<Long> voters = new HashSet<>(keyspace.seats().keySet());
+        voters.removeAll(keyspace.origin().learners());
+        Set<Long> lacking =
+                Stream.concat(Stream.of(desk.kept().report(clusterId)), survey.reports().stream())
+                        .filter(report -> report.lacksFiles() && voters.contains(report.memberId()))
+                        .map(Report::memberId)
+                        .collect(Collectors.toSet());
+        long able =
+                voters.stream()
+                        .filter(desk.main().members().members()::containsKey)
+                        .filter(member -> !lacking.contains(member))
+                        .count();
+        if (lacking.isEmpty() || 2 * able > voters.size()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return CompletableFuture.failedStage(
+                RefusedException.unmapped(
+                        """
+                        only %s of the %s voters of keyspace "%s" are still in the cluster and have its files; \
+                        create a new one from a backup or from such files, with plinth ctl keyspace create --from SOURCE\
+                        """
+                                .formatted(able, voters.size(), keyspace.name())));
     }
 
     /** Never fails the call, because the keyspace is back whether or not it serves here. */

@@ -2,6 +2,7 @@ package dev.plinth.keyspaces.keeper;
 
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.state.storage.DamageException;
 import java.util.concurrent.TimeUnit;
 
 /** The only code that deletes a keyspace's files. Its replica is closed. */
@@ -19,6 +20,7 @@ final class Disposal {
     private final Desk desk;
     private final Chores chores;
     private Files files = Files.UNSEEN;
+    private boolean isInspected;
 
     /** A time that the clocks of most voters have reached; 0 for none. */
     private long reachedMillis;
@@ -32,6 +34,8 @@ final class Disposal {
     /** The keyspace is alive, so it may get files again. */
     void reset() {
         files = Files.UNSEEN;
+        isInspected = false;
+        desk.kept().setLacksFiles(clusterId, false);
     }
 
     /**
@@ -41,7 +45,9 @@ final class Disposal {
      */
     void tendDeleted(Keyspace keyspace) {
         long leftMillis = keyspace.keepUntilMillis() - desk.clock().wallMillis();
-        if (leftMillis > 0) {
+        if (leftMillis > 0 && !isInspected) {
+            inspect(keyspace);
+        } else if (leftMillis > 0) {
             chores.report(null);
             var _ =
                     chores.isOver(
@@ -58,6 +64,7 @@ final class Disposal {
                     this::delete,
                     () -> {
                         files = Files.GONE;
+                        desk.kept().setLacksFiles(clusterId, false);
                         chores.report(null);
                     });
         } else if (holdsRecord(keyspace)
@@ -65,6 +72,16 @@ final class Disposal {
             // A record stays while one member holds it, and so also on members of release 0.4.0.
             chores.propose(new Change.Release(clusterId, desk.memberId()));
         }
+    }
+
+    /** An undelete must know whether this member could run its replica again. */
+    private void inspect(Keyspace keyspace) {
+        isInspected = true;
+        chores.work(
+                () -> desk.replicas().storedId(keyspace),
+                id -> desk.kept().setLacksFiles(clusterId, id.isEmpty()),
+                failure ->
+                        desk.kept().setLacksFiles(clusterId, failure instanceof DamageException));
     }
 
     private boolean holdsRecord(Keyspace keyspace) {

@@ -14,6 +14,7 @@ import dev.plinth.walio.io.Clock;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -36,6 +37,7 @@ public final class KeptKeyspaces implements LocalKeyspaces {
     private final Function<Replica, Group> groups;
     private final Map<Long, Replica> replicas = new ConcurrentHashMap<>();
     private final Map<Long, String> troubles = new ConcurrentHashMap<>();
+    private final Set<Long> deletedWithoutFiles = ConcurrentHashMap.newKeySet();
     private final Demands demands = new Demands();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
@@ -165,6 +167,7 @@ public final class KeptKeyspaces implements LocalKeyspaces {
                 store.serial(),
                 clock.wallMillis(),
                 /* followsPolicy= */ true,
+                deletedWithoutFiles.contains(clusterId),
                 replica != null && serves ? groups.apply(replica) : null);
     }
 
@@ -210,6 +213,15 @@ public final class KeptKeyspaces implements LocalKeyspaces {
 
     void setTrouble(long clusterId, @Nullable String trouble) {
         troubles.compute(clusterId, (_, _) -> trouble);
+    }
+
+    /** Notes whether this member could not run a deleted keyspace again. */
+    void setLacksFiles(long clusterId, boolean lacksFiles) {
+        if (lacksFiles) {
+            deletedWithoutFiles.add(clusterId);
+        } else {
+            deletedWithoutFiles.remove(clusterId);
+        }
     }
 
     void announce(Collection<Long> changedReplicas) {

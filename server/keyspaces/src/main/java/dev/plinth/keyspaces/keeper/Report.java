@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param serial how many entries its copy of the catalog has seen
  * @param wallMillis what its clock shows
  * @param followsPolicy false for release 0.4.0
+ * @param lacksFiles whether the keyspace in question is deleted, and has no usable files there
  * @param group null unless a replica of the keyspace in question serves there
  */
 public record Report(
@@ -24,6 +25,7 @@ public record Report(
         long serial,
         long wallMillis,
         boolean followsPolicy,
+        boolean lacksFiles,
         @Nullable Group group) {
     public String toJson() {
         JsonObject json = new JsonObject();
@@ -32,6 +34,9 @@ public record Report(
         json.addProperty("serial", serial);
         json.addProperty("time", wallMillis);
         json.addProperty("policy", followsPolicy);
+        if (lacksFiles) {
+            json.addProperty("lacksFiles", true);
+        }
         if (group != null) {
             json.addProperty("replica", MemberIds.text(group.replicaId()));
             json.addProperty("leader", MemberIds.text(group.leaderId()));
@@ -67,6 +72,7 @@ public record Report(
                     json.get("serial").getAsLong(),
                     json.get("time").getAsLong(),
                     json.has("policy") && json.get("policy").getAsBoolean(),
+                    json.has("lacksFiles"),
                     group);
         } catch (RuntimeException _) {
             // Gson has a different exception for each way in which a field can be wrong.

@@ -451,6 +451,31 @@ class KeeperTest {
     }
 
     @Test
+    void undeleteNeedsMostVotersToHaveTheirFiles() {
+        long id = create("shop");
+        await(one.control().delete(id, 600_000));
+        for (FakeMember member : List.of(two, three)) {
+            member.kill();
+            member.files.stored.remove(id);
+            member.start();
+            cluster.run(1);
+        }
+        refused("only 1 of the 3 voters of keyspace \"shop\"", one.control().undelete(id));
+        refused("only 1 of the 3 voters", two.control().undelete(id));
+    }
+
+    @Test
+    void undeleteWorksIfOneVoterHasLostItsFiles() {
+        long id = create("shop");
+        await(one.control().delete(id, 600_000));
+        three.kill();
+        three.files.stored.remove(id);
+        three.start();
+        cluster.run(1);
+        await(one.control().undelete(id));
+    }
+
+    @Test
     void undeleteWorksAfterTheClusterHasShrunk() {
         long id = create("shop");
         for (FakeMember gone : List.of(three, two)) {
