@@ -6,9 +6,13 @@ import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.raft.ProgressStatus;
+import dev.plinth.raft.ReplicationState;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.server.state.apply.AlarmStore;
+import java.util.Collections;
+import java.util.List;
 
 /**
  * Gives one member wrong keys that no checksum shows, and raises the alarm CORRUPT as a comparison
@@ -50,14 +54,26 @@ final class WrongKeys {
 
     /**
      * Whether the alarm still stands at the member with the wrong keys, and the others are no
-     * majority. That member may then lead, and nobody can disarm the alarm without its snapshot.
+     * majority. That member may then lead, and nobody can disarm the alarm without its snapshot. An
+     * alarm that names nobody can put any leader into that state.
      */
     boolean needsOperator() {
         return world.pods.stream()
+                .filter(WrongKeys::knowsOfAlarm)
                 .anyMatch(pod ->
-                        pod.volumeId == wrongId
-                                && knowsOfAlarm(pod)
-                                && !world.hasIntactMajorityWithout(pod));
+                        (pod.volumeId == wrongId && !world.hasIntactMajorityWithout(pod))
+                                || (pod.slot.opened().alarms().isActive(AlarmType.CORRUPT, 0)
+                                        && needsSnapshotForQuorum(pod)));
+    }
+
+    private static boolean needsSnapshotForQuorum(SimulatedPod pod) {
+        List<ReplicationState> voters =
+                pod.slot.member().progress().values().stream()
+                        .filter(progress -> !progress.learner())
+                        .map(ProgressStatus::state)
+                        .toList();
+        return voters.contains(ReplicationState.SNAPSHOT)
+                && 2 * Collections.frequency(voters, ReplicationState.REPLICATE) <= voters.size();
     }
 
     private static boolean knowsOfAlarm(SimulatedPod pod) {
