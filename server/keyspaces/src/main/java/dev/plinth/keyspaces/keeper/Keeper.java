@@ -73,6 +73,7 @@ public final class Keeper implements Agent {
         control = new Control(desk, confirmations, this::tender);
         kept.followStarts(desk.starts()::isPending);
         kept.demands().onDemand(id -> turns.post(() -> lookIfTended(id)));
+        turns.post(() -> desk.starts().awaitPorts(kept.portsSettled()));
         turns.post(this::lookAtAll);
         turns.post(this::listFiles);
     }

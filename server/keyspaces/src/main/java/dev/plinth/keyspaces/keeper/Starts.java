@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -57,6 +58,8 @@ final class Starts {
     /** Those that wait or start, for other threads. */
     private final Set<Long> pending = ConcurrentHashMap.newKeySet();
 
+    private boolean arePortsOpen = true;
+
     Starts(int startingMax, Turns turns, LongConsumer look) {
         this.startingMax = startingMax;
         this.turns = turns;
@@ -90,7 +93,25 @@ final class Starts {
         return pending.contains(clusterId);
     }
 
+    /**
+     * Starts only the replicas that somebody waits for, until the member's ports are open. Before
+     * then, most clients cannot say what they need, and other starts would delay their ports.
+     */
+    void awaitPorts(CompletionStage<Void> open) {
+        arePortsOpen = false;
+        Runnable resume =
+                () -> {
+                    arePortsOpen = true;
+                    fillPlaces();
+                };
+        var _ = open.whenComplete((_, _) -> turns.post(resume));
+        turns.after(PATIENCES_MAX * PATIENCE_NANOS, resume);
+    }
+
     private boolean hasRoom(Demand demand) {
+        if (demand == Demand.NOBODY && !arePortsOpen) {
+            return false;
+        }
         return starting.values().stream().filter(each -> each.demand.compareTo(demand) <= 0).count()
                 < startingMax;
     }
@@ -124,6 +145,10 @@ final class Starts {
             return;
         }
         pending.remove(clusterId);
+        fillPlaces();
+    }
+
+    private void fillPlaces() {
         waiting.forEach((demand, line) -> {
             while (!line.isEmpty() && hasRoom(demand)) {
                 long next = line.getFirst();

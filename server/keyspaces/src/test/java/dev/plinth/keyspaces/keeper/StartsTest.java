@@ -6,6 +6,7 @@ import dev.plinth.keyspaces.keeper.Starts.Demand;
 import dev.plinth.server.testing.TestClock;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -52,6 +53,28 @@ class StartsTest {
 
         LongStream.rangeClosed(1, 208).forEach(starts::ended);
         assertThat(looked).containsExactly(102L, 101L);
+    }
+
+    @Test
+    void onlyAwaitedReplicasStartUntilThePortsAreOpen() {
+        CompletableFuture<Void> open = new CompletableFuture<>();
+        starts.awaitPorts(open);
+        starts.ended(1);
+        assertThat(starts.admits(201, Demand.CLIENT, () -> isUnderWay)).isTrue();
+        starts.ended(201);
+        assertThat(looked).isEmpty();
+
+        open.complete(null);
+        var _ = turns.run();
+        assertThat(looked).containsExactly(101L);
+    }
+
+    @Test
+    void portsThatNeverOpenStopNoStart() {
+        starts.awaitPorts(new CompletableFuture<>());
+        nowNanos = Starts.PATIENCES_MAX * Starts.PATIENCE_NANOS;
+        var _ = turns.run();
+        assertThat(looked).containsExactly(101L, 102L);
     }
 
     @Test
