@@ -132,9 +132,7 @@ public final class Nemesis {
         network.heal();
         for (SimulatedMember member : members) {
             member.heal();
-            if (!member.isUp() && member.isEnrolled()) {
-                member.start();
-            }
+            member.startIfDown();
         }
     }
 

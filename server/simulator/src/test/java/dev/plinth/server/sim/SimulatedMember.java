@@ -132,6 +132,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     private long batchEnd;
     private @Nullable MemoryCheck memory;
     private @Nullable ForwardedCheck forwarded;
+    private boolean isHealed;
     private boolean isErrorExpected;
     private End endWithinCall = End.POWER_LOSS;
     private @Nullable LoopSchedule schedule;
@@ -419,7 +420,14 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         disk.faults().forgetPlans();
         slowUntil = 0;
         hangNanos = 0;
+        isHealed = true;
         wakeLoops();
+    }
+
+    void startIfDown() {
+        if (!isUp() && isEnrolled) {
+            start();
+        }
     }
 
     // --- start and end ---
@@ -708,6 +716,10 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         } else if (isErrorExpected && hasInjectedError(e)) {
             time.tell(() -> "member " + index + ": crashes after an injected error");
             ended(End.KILL);
+            if (isHealed && supervisor == null) {
+                // A pause has delayed the crash, and nobody else restarts members any more.
+                time.after(SimulationOptions.MILLI, this::startIfDown);
+            }
         } else {
             throw new Violation("member " + index + " failed", e);
         }
