@@ -603,6 +603,11 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     private void beforeSync(int ownLife) {
+        if (life == ownLife && member != null) {
+            // A sole voter can apply entries and sync their snapshot in one turn, and the record
+            // then forgets them.
+            observer().recordApplied(member.member().appliedIndex());
+        }
         while (isDiskHung) {
             block(ownLife, time.now() + HUNG_DISK_POLL_NANOS);
         }
