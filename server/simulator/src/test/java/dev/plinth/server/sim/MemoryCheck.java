@@ -51,7 +51,14 @@ final class MemoryCheck {
         for (Entry entry : backlog) {
             dataBytes += entry.dataLength();
         }
-        require("entries that are not applied", dataBytes, limitBytes + foundBytes);
+        // The message that reaches the limit may exceed it by many entries. No data may follow
+        // then, but a new leader must still append its empty entry.
+        boolean isFirstOfLeader =
+                member.member().leaderId() == member.member().memberId()
+                        && entries.stream().allMatch(entry -> entry.dataLength() == 0);
+        if (!isFirstOfLeader) {
+            require("entries that are not applied", dataBytes, limitBytes + foundBytes);
+        }
         largestBacklogBytes = Math.max(largestBacklogBytes, sizeOf(backlog) + sizeOf(entries));
 
         long catchUpBytes = options.catchUpBytes() * 9L / 8;
