@@ -28,6 +28,9 @@ final class ServerSimulation {
     private static final long PURGE_NANOS = 300 * SimulationOptions.MILLI;
     private static final long QUIET_LIMIT_NANOS = 120 * SimulationOptions.SECOND;
 
+    /** The pause after each batch of a compaction, as {@link LoopSchedule} stretches it. */
+    private static final long COMPACTION_STEP_NANOS = 50 * SimulationOptions.MILLI;
+
     /** Number of responses that clients must get after the last fault, before they stop. */
     private static final int CALM_RESPONSES = 20;
 
@@ -172,7 +175,7 @@ final class ServerSimulation {
             clients.forEach(SimulatedClient::stop);
             await("clients have their answers", this::isQuiet);
             await("leases have ended", this::isWithoutLeases);
-            await("the backup has the newest revision", backups::isUpToDate);
+            awaitBackup();
             backups.stop();
             await("members have applied the same entries", this::isInStep);
             watchers.forEach(SimulatedWatcher::steady);
@@ -224,6 +227,26 @@ final class ServerSimulation {
                 restores,
                 present().getFirst().up().store().currentRevision(),
                 time.now());
+    }
+
+    /** A full copy that is resumed waits for the compaction, whose batches may be tiny. */
+    private void awaitBackup() {
+        long batches = committed.lastIndex() / options.compactionBatch();
+        long compactedAt = time.now() + batches * COMPACTION_STEP_NANOS;
+        while (time.now() < compactedAt && isCompacting()) {
+            if (backups.isUpToDate()) {
+                return;
+            }
+            time.passUntil(time.now() + STEP_NANOS);
+        }
+        await("the backup has the newest revision", backups::isUpToDate);
+    }
+
+    private boolean isCompacting() {
+        return present().stream()
+                .filter(SimulatedMember::isLeader)
+                .anyMatch(leader ->
+                        !leader.up().store().compactionBarrier().toCompletableFuture().isDone());
     }
 
     private void await(String what, BooleanSupplier condition) {
