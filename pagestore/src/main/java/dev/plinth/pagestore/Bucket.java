@@ -50,6 +50,12 @@ public final class Bucket {
 
     // ---------------------------------------------------------------- reading
 
+    /** A copy of the value of a key, or null if there is none. It outlives the transaction. */
+    public byte @Nullable [] getBytes(byte[] key) {
+        ByteView view = new ByteView();
+        return get(key, view) ? view.toByteArray() : null;
+    }
+
     /**
      * The value of a key, as a slice that is valid until the transaction ends. Null if there is
      * none.

@@ -13,12 +13,14 @@ import java.lang.foreign.ValueLayout;
  * to fail, use the segments that {@link Bucket#get(byte[])} returns.
  */
 public final class ByteView {
+    private static final byte[] NO_SCRATCH = {};
+
     private MemorySegment segment = MemorySegment.NULL;
     private long offset;
     private int length;
 
     /** For keys passed as segments: the search needs them in an array. */
-    private byte[] scratch = new byte[64];
+    private byte[] scratch = NO_SCRATCH;
 
     /** Creates an empty view. */
     public ByteView() {}

@@ -2,6 +2,7 @@ package dev.plinth.pagestore;
 
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.ScanWindow;
+import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.tree.BucketTree;
 import dev.plinth.pagestore.tree.IntactKeys;
 import dev.plinth.pagestore.tree.TreeCursor;
@@ -118,6 +119,13 @@ public final class Cursor {
     public byte[] keyBytes() {
         requireElement();
         return cursor.keyBytes();
+    }
+
+    /** Copies the value to a new array. The element must not be a bucket. */
+    public byte[] valueBytes() {
+        requireElement();
+        requireValue();
+        return Bytes.copy(cursor.segment(), cursor.valueOffset(), cursor.valueSize());
     }
 
     /** Points the view to the key. */
