@@ -15,7 +15,6 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -52,7 +51,6 @@ public final class Database implements AutoCloseable {
     /** Fair, so that a loop that shrinks the file cannot lock out other writers. */
     private final Semaphore writer = new Semaphore(1, true);
 
-    private final LongAdder startedReads = new LongAdder();
     private final Arena metaArena = Arena.ofShared();
     private final CommitWriter commits;
     private final Checkpoints checkpoints;
@@ -173,7 +171,7 @@ public final class Database implements AutoCloseable {
             readers.release(slot);
             throw new DatabaseException.NotOpen();
         }
-        startedReads.increment();
+        readers.begin(slot);
         return new ReadTransaction(this, current, slot, confined);
     }
 
@@ -479,7 +477,7 @@ public final class Database implements AutoCloseable {
                 FreelistPage.sizeOf(counts.free() + counts.pending()),
                 snapshots.length - (checkpoints.durable() == null ? 0 : 1),
                 snapshots.length == 0 ? current.txid() : snapshots[0],
-                startedReads.sum(),
+                readers.starts(),
                 commits.totals());
     }
 

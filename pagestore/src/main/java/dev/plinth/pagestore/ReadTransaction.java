@@ -27,12 +27,17 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ReadTransaction extends Transaction {
     private static final VarHandle OPEN;
+    private static final VarHandle MEMORY;
 
     static {
         try {
             OPEN =
                     MethodHandles.lookup()
                             .findVarHandle(ReadTransaction.class, "open", boolean.class);
+            MEMORY =
+                    MethodHandles.lookup()
+                            .findVarHandle(
+                                    ReadTransaction.class, "memory", TransactionMemory.class);
         } catch (ReflectiveOperationException e) {
             throw new ExceptionInInitializerError(e);
         }
@@ -40,7 +45,10 @@ public final class ReadTransaction extends Transaction {
 
     private final CommittedState state;
     private final int slot;
-    private final TransactionMemory memory;
+    private final boolean confined;
+
+    /** Null until the first slice, so that most transactions end without taking its lock. */
+    private volatile @Nullable TransactionMemory memory;
 
     /**
      * Not volatile: a thread that still sees true after another one has ended the transaction may
@@ -52,7 +60,7 @@ public final class ReadTransaction extends Transaction {
         super(database);
         this.state = state;
         this.slot = slot;
-        this.memory = new TransactionMemory(state.mapping(), confined);
+        this.confined = confined;
     }
 
     @Override
@@ -155,14 +163,26 @@ public final class ReadTransaction extends Transaction {
 
     @Override
     TransactionMemory memory() {
-        return memory;
+        TransactionMemory known = memory;
+        if (known == null) {
+            TransactionMemory created = new TransactionMemory(state.mapping(), confined);
+            known = MEMORY.compareAndSet(this, null, created) ? created : memory;
+        }
+        // If another thread has ended the transaction without seeing the memory, we see that here.
+        if (known == null || !(boolean) OPEN.getVolatile(this)) {
+            throw new DatabaseException.TransactionClosed();
+        }
+        return known;
     }
 
     /** Ends the transaction. Ending it twice does nothing. */
     @Override
     public void close() {
         if (OPEN.compareAndSet(this, true, false)) {
-            memory.close();
+            TransactionMemory used = memory;
+            if (used != null) {
+                used.close();
+            }
             database.endRead(slot);
         }
     }

@@ -35,16 +35,22 @@ final class ReaderRegistry {
      */
     private static final int STRIDE = 16;
 
+    /** The long after a slot counts the transactions that have begun in it. */
+    private static final int STARTS = 1;
+
     private static final long FREE = -1;
+
+    private static final long POLL_NANOS = 1_000_000;
 
     private static final VarHandle SLOT = MethodHandles.arrayElementVarHandle(long[].class);
 
     private volatile long[][] chunks = {newChunk()};
-    private volatile @Nullable Thread waiting;
 
     private static long[] newChunk() {
         long[] chunk = new long[SLOTS_PER_CHUNK * STRIDE];
-        Arrays.fill(chunk, FREE);
+        for (int index = 0; index < chunk.length; index += STRIDE) {
+            chunk[index] = FREE;
+        }
         return chunk;
     }
 
@@ -54,12 +60,12 @@ final class ReaderRegistry {
      */
     int claim(long txid) {
         Check.that(txid >= 0, "a reader of transaction %d", txid);
-        int start = (int) Thread.currentThread().threadId() * 7;
+        int start = (int) Thread.currentThread().threadId() * 7 & (SLOTS_PER_CHUNK - 1);
         while (true) {
             long[][] current = chunks;
             int slots = current.length * SLOTS_PER_CHUNK;
             for (int i = 0; i < slots; i++) {
-                int slot = Math.floorMod(start + i, slots);
+                int slot = start + i < slots ? start + i : start + i - slots;
                 long[] chunk = current[slot / SLOTS_PER_CHUNK];
                 int index = slot % SLOTS_PER_CHUNK * STRIDE;
                 if ((long) SLOT.getOpaque(chunk, index) == FREE
@@ -84,12 +90,27 @@ final class ReaderRegistry {
         SLOT.setVolatile(chunks[slot / SLOTS_PER_CHUNK], slot % SLOTS_PER_CHUNK * STRIDE, txid);
     }
 
+    /** Counts a transaction. Only the thread that has claimed the slot may call this. */
+    void begin(int slot) {
+        long[] chunk = chunks[slot / SLOTS_PER_CHUNK];
+        int index = slot % SLOTS_PER_CHUNK * STRIDE;
+        SLOT.setOpaque(chunk, index + STARTS, chunk[index + STARTS] + 1);
+    }
+
+    /** Frees a slot. If the writer sees that late, it only reuses some pages later. */
     void release(int slot) {
-        set(slot, FREE);
-        Thread closer = waiting;
-        if (closer != null) {
-            LockSupport.unpark(closer);
+        SLOT.setRelease(chunks[slot / SLOTS_PER_CHUNK], slot % SLOTS_PER_CHUNK * STRIDE, FREE);
+    }
+
+    /** How many transactions have begun. */
+    long starts() {
+        long sum = 0;
+        for (long[] chunk : chunks) {
+            for (int index = 0; index < chunk.length; index += STRIDE) {
+                sum += (long) SLOT.getOpaque(chunk, index + STARTS);
+            }
         }
+        return sum;
     }
 
     /**
@@ -138,15 +159,16 @@ final class ReaderRegistry {
         return snapshots().length;
     }
 
-    /** Waits until no slot is taken. The caller must make sure that all readers end. */
+    /**
+     * Waits until no slot is taken. The caller must make sure that all readers end. This polls,
+     * because waking it would cost each reader a memory fence.
+     */
     void awaitNone() {
-        waiting = Thread.currentThread();
         boolean interrupted = false;
         while (count() > 0) {
-            LockSupport.park(this);
+            LockSupport.parkNanos(this, POLL_NANOS);
             interrupted |= Thread.interrupted();
         }
-        waiting = null;
         if (interrupted) {
             Thread.currentThread().interrupt();
         }

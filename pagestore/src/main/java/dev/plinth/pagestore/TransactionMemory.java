@@ -15,7 +15,7 @@ final class TransactionMemory {
     private final Mapping mapping;
     private final boolean confined;
     private @Nullable Arena scope;
-    private @Nullable MemorySegment bytes;
+    private volatile @Nullable MemorySegment bytes;
     private boolean closed;
 
     /**
@@ -30,7 +30,8 @@ final class TransactionMemory {
     }
 
     MemorySegment slice(long offset, long length) {
-        return bytes().asSlice(offset, length);
+        MemorySegment known = bytes;
+        return (known != null ? known : bytes()).asSlice(offset, length);
     }
 
     private synchronized MemorySegment bytes() {
