@@ -9,7 +9,10 @@ import dev.plinth.pagestore.tree.TreeSearch;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,11 +35,15 @@ public final class Bucket {
 
     private final Transaction transaction;
     private final BucketTree tree;
-    private final TreeMap<byte[], Bucket> children = new TreeMap<>(Arrays::compareUnsigned);
+
+    /** The nested buckets that a write transaction has opened. */
+    private final Map<byte[], Bucket> children;
 
     Bucket(Transaction transaction, BucketTree tree) {
         this.transaction = transaction;
         this.tree = tree;
+        this.children =
+                tree.isWritable() ? new TreeMap<>(Arrays::compareUnsigned) : Collections.emptyMap();
     }
 
     BucketTree tree() {
@@ -59,6 +66,10 @@ public final class Bucket {
     /**
      * The value of a key, as a slice that is valid until the transaction ends. Null if there is
      * none.
+     *
+     * <p>Except in {@link Database#view}, the first slice makes the end of its transaction take
+     * many microseconds, because the JVM must tell all threads. In a short transaction, prefer
+     * {@link #getBytes} or a {@link ByteView}.
      */
     public @Nullable MemorySegment get(byte[] key) {
         return get(key, key.length);
@@ -121,12 +132,14 @@ public final class Bucket {
     private boolean get(byte[] key, int keyLength, ByteView view, @Nullable UsedPages used) {
         transaction.requireOpen();
         if (!tree.isWritable()) {
-            boolean isNoted = used != null && used.beginIn(transaction);
-            long leaf = tree.findLeaf(key, keyLength);
-            if (used != null && isNoted) {
-                used.add(tree, leaf);
-            }
-            long element = TreeSearch.findInLeaf(transaction.pages(), leaf, key, keyLength);
+            LongConsumer entered = used == null ? null : used.listenerFor(this);
+            long element =
+                    TreeSearch.find(
+                            transaction.pages(),
+                            tree.committedRootOffset(),
+                            key,
+                            keyLength,
+                            entered);
             if (element == TreeSearch.NOT_FOUND) {
                 return false;
             }

@@ -3,7 +3,6 @@ package dev.plinth.pagestore;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.ScanWindow;
 import dev.plinth.pagestore.format.Bytes;
-import dev.plinth.pagestore.tree.BucketTree;
 import dev.plinth.pagestore.tree.IntactKeys;
 import dev.plinth.pagestore.tree.TreeCursor;
 import java.lang.foreign.MemorySegment;
@@ -27,14 +26,9 @@ public final class Cursor {
 
     Cursor(Bucket bucket, @Nullable ScanWindow window, @Nullable UsedPages used) {
         this.bucket = bucket;
-        BucketTree tree = bucket.tree();
         this.cursor =
                 new TreeCursor(
-                        tree,
-                        window,
-                        used != null && used.beginIn(bucket.transaction())
-                                ? offset -> used.add(tree, offset)
-                                : null);
+                        bucket.tree(), window, used == null ? null : used.listenerFor(bucket));
     }
 
     /** Moves to the first element. Returns false if the bucket is empty. */

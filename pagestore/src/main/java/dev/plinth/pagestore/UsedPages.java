@@ -5,6 +5,7 @@ import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.file.Pages;
 import dev.plinth.pagestore.tree.BucketTree;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,10 @@ public final class UsedPages {
     private @Nullable Transaction transaction;
     private long readsBefore;
 
+    // Many gets in one bucket share a listener, so that they allocate nothing.
+    private @Nullable BucketTree lastTree;
+    private @Nullable LongConsumer lastListener;
+
     /** The first page and the length of each run. */
     private int[] runs = EMPTY;
 
@@ -34,8 +39,23 @@ public final class UsedPages {
     /** Creates an empty list. */
     public UsedPages() {}
 
-    /** Call this before the transaction looks at a page. Returns whether pages have checksums. */
-    boolean beginIn(Transaction reading) {
+    /**
+     * Returns what adds a bucket's pages by their offsets, or null if pages have no checksums. Call
+     * this before the transaction looks at a page.
+     */
+    @Nullable LongConsumer listenerFor(Bucket bucket) {
+        if (!beginIn(bucket.transaction())) {
+            return null;
+        }
+        BucketTree tree = bucket.tree();
+        if (!tree.equals(lastTree)) {
+            lastTree = tree;
+            lastListener = offset -> add(tree, offset);
+        }
+        return lastListener;
+    }
+
+    private boolean beginIn(Transaction reading) {
         PageFile file = reading.database().pageFile();
         if (file.sums().isEmpty()) {
             return false;
@@ -50,7 +70,7 @@ public final class UsedPages {
     }
 
     /** Adds the page of a tree that begins at an offset, with its overflow pages. */
-    void add(BucketTree tree, long offset) {
+    private void add(BucketTree tree, long offset) {
         int pageSize = tree.pageSize();
         int first = Math.toIntExact(offset / pageSize);
         int count = Math.toIntExact(Math.ceilDiv(tree.endOfPage(offset), pageSize) - first);

@@ -53,26 +53,18 @@ public final class BranchPage {
      * or 0. The page must be validated.
      */
     public static int search(MemorySegment segment, long page, byte[] key, int keyLength) {
-        int low = 1;
-        int high = PageHeader.count(segment, page) - 1;
-        while (low <= high) {
-            int middle = (low + high) >>> 1;
-            long element = element(page, middle);
-            int order =
-                    Bytes.compare(
-                            segment,
-                            keyOffset(segment, element),
-                            keySize(segment, element),
-                            key,
-                            keyLength);
-            if (order < 0) {
-                low = middle + 1;
-            } else if (order > 0) {
-                high = middle - 1;
-            } else {
-                return middle;
-            }
-        }
-        return low - 1;
+        return search(segment, page, key, keyLength, -1);
+    }
+
+    /**
+     * Like the method above, and faster if the estimate is good. The result does not depend on it.
+     *
+     * @param estimate the share of the page's keys that may be below the search key, from 0 to 1;
+     *     negative if there is no estimate
+     */
+    public static int search(
+            MemorySegment segment, long page, byte[] key, int keyLength, float estimate) {
+        int index = PageSearch.search(segment, page, POS, 1, key, keyLength, estimate);
+        return index >= 0 ? index : -index - 2;
     }
 }

@@ -33,15 +33,28 @@ public final class Bytes {
     public static int compare(
             MemorySegment segment, long offset, int length, byte[] key, int keyLength) {
         int common = Math.min(length, keyLength);
-        int i = 0;
-        for (; i + 8 <= common; i += 8) {
-            long stored = segment.get(LONG_IN_KEY_ORDER, offset + i);
-            long sought = (long) ARRAY_LONG_IN_KEY_ORDER.get(key, i);
+        if (common < Long.BYTES) {
+            return compareShort(segment, offset, length, key, keyLength);
+        }
+        int lastWord = common - Long.BYTES;
+        // The last word may overlap the one before. This form also keeps the compiler from
+        // preparing the loop for many iterations, which takes longer than the usual two or three.
+        for (int at = 0; ; at = Math.min(at + Long.BYTES, lastWord)) {
+            long stored = segment.get(LONG_IN_KEY_ORDER, offset + at);
+            long sought = (long) ARRAY_LONG_IN_KEY_ORDER.get(key, at);
             if (stored != sought) {
-                return Long.compareUnsigned(stored, sought);
+                return stored + Long.MIN_VALUE < sought + Long.MIN_VALUE ? -1 : 1;
+            }
+            if (at == lastWord) {
+                return length - keyLength;
             }
         }
-        for (; i < common; i++) {
+    }
+
+    private static int compareShort(
+            MemorySegment segment, long offset, int length, byte[] key, int keyLength) {
+        int common = Math.min(length, keyLength);
+        for (int i = 0; i < common; i++) {
             int stored = segment.get(ValueLayout.JAVA_BYTE, offset + i) & 0xFF;
             int sought = key[i] & 0xFF;
             if (stored != sought) {

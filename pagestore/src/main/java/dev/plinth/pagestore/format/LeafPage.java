@@ -68,26 +68,17 @@ public final class LeafPage {
      * -(insertion point) - 1} if no key is equal. The page must be validated.
      */
     public static int search(MemorySegment segment, long page, byte[] key, int keyLength) {
-        int low = 0;
-        int high = PageHeader.count(segment, page) - 1;
-        while (low <= high) {
-            int middle = (low + high) >>> 1;
-            long element = element(page, middle);
-            int order =
-                    Bytes.compare(
-                            segment,
-                            keyOffset(segment, element),
-                            keySize(segment, element),
-                            key,
-                            keyLength);
-            if (order < 0) {
-                low = middle + 1;
-            } else if (order > 0) {
-                high = middle - 1;
-            } else {
-                return middle;
-            }
-        }
-        return -(low + 1);
+        return search(segment, page, key, keyLength, -1);
+    }
+
+    /**
+     * Like the method above, and faster if the estimate is good. The result does not depend on it.
+     *
+     * @param estimate the share of the page's keys that may be below the search key, from 0 to 1;
+     *     negative if there is no estimate
+     */
+    public static int search(
+            MemorySegment segment, long page, byte[] key, int keyLength, float estimate) {
+        return PageSearch.search(segment, page, POS, 0, key, keyLength, estimate);
     }
 }

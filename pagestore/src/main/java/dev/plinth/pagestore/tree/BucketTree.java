@@ -210,12 +210,6 @@ public final class BucketTree {
         return TreeSearch.find(pages, rootOffset(), key, keyLength);
     }
 
-    /** The offset of the committed leaf that has the key if any has. */
-    public long findLeaf(byte[] key, int keyLength) {
-        Check.that(root == null, "the bucket has uncommitted changes");
-        return TreeSearch.findLeaf(pages, rootOffset(), key, keyLength);
-    }
-
     /** Finds a key in a tree that may have nodes. Null if it does not exist. */
     public @Nullable Entry find(byte[] key, int keyLength) {
         PageNode node = root;

@@ -2,17 +2,27 @@ package dev.plinth.pagestore.tree;
 
 import dev.plinth.pagestore.file.Pages;
 import dev.plinth.pagestore.format.BranchPage;
+import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.PageHeader;
 import java.lang.foreign.MemorySegment;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds keys in the committed pages of a tree. Allocates nothing; any thread.
  *
- * <p>Each level costs a bit test and a binary search. Pages are only validated on their first use.
+ * <p>Each level costs a bit test and a search, which starts at a {@link KeyEstimate} if there is
+ * one. Pages are only validated on their first use.
  */
 public final class TreeSearch {
     public static final long NOT_FOUND = -1;
+
+    private static final long NO_ELEMENT = -1;
+    private static final int CACHE_LINE_BYTES = 64;
+
+    /** The header and 23 elements. Even the smallest page is longer. */
+    private static final int PREFETCH_BYTES = 6 * CACHE_LINE_BYTES;
 
     private TreeSearch() {}
 
@@ -23,27 +33,58 @@ public final class TreeSearch {
      * @return the offset of the leaf element with this key, or {@link #NOT_FOUND}
      */
     public static long find(Pages pages, long offset, byte[] key, int keyLength) {
-        return findInLeaf(pages, findLeaf(pages, offset, key, keyLength), key, keyLength);
+        return find(pages, offset, key, keyLength, null);
     }
 
-    /** Like {@link #find}, with the offset that {@link #findLeaf} has returned. */
-    public static long findInLeaf(Pages pages, long leaf, byte[] key, int keyLength) {
-        int index = LeafPage.search(pages.map(), leaf, key, keyLength);
-        return index < 0 ? NOT_FOUND : LeafPage.element(leaf, index);
-    }
-
-    /** The offset of the leaf that has the key if any has. */
-    static long findLeaf(Pages pages, long offset, byte[] key, int keyLength) {
+    /**
+     * Like the method above.
+     *
+     * @param entered gets the offset of the leaf that has the key if any has
+     */
+    public static long find(
+            Pages pages, long offset, byte[] key, int keyLength, @Nullable LongConsumer entered) {
         MemorySegment map = pages.map();
+        boolean estimates = KeyEstimate.suits(key, keyLength);
+        float estimate = KeyEstimate.NONE;
+        // The branch element with the first key after the page. The tree's last pages have none.
+        long upper = NO_ELEMENT;
         long page = offset;
-        for (int depth = 0; depth < Pages.DEPTH_MAX; depth++) {
-            if (PageHeader.isLeaf(map, page)) {
-                return page;
+        for (int depth = 1; !PageHeader.isLeaf(map, page); depth++) {
+            int index = BranchPage.search(map, page, key, keyLength, estimate);
+            long element = BranchPage.element(page, index);
+            if (index + 1 < PageHeader.count(map, page)) {
+                upper = element + BranchPage.ELEMENT_SIZE;
             }
-            int index = BranchPage.search(map, page, key, keyLength);
-            page = pages.locate(BranchPage.child(map, BranchPage.element(page, index)));
+            page = pages.locate(BranchPage.child(map, element));
+            if (depth == Pages.DEPTH_MAX) {
+                throw tooDeep(pages, page);
+            }
+            prefetch(map, page);
+            if (estimates && upper != NO_ELEMENT) {
+                estimate = KeyEstimate.between(map, element, upper, key, keyLength);
+            }
         }
-        throw tooDeep(pages, page);
+        if (entered != null) {
+            entered.accept(page);
+        }
+        int index = LeafPage.search(map, page, key, keyLength, estimate);
+        return index < 0 ? NOT_FOUND : LeafPage.element(page, index);
+    }
+
+    /**
+     * Loads a page's first elements together with its header, so that the processor waits for the
+     * memory once instead of several times. Java has no prefetch instruction, but the processor
+     * also overlaps loads that do not depend on each other.
+     */
+    private static void prefetch(MemorySegment map, long page) {
+        int sum = 0;
+        for (int at = 0; at < PREFETCH_BYTES; at += CACHE_LINE_BYTES) {
+            sum += map.get(Bytes.INT, page + at);
+        }
+        // The compiler would remove loads whose result nobody uses.
+        if (sum == Integer.MIN_VALUE) {
+            Thread.onSpinWait();
+        }
     }
 
     static RuntimeException tooDeep(Pages pages, long offset) {

@@ -1,0 +1,84 @@
+package dev.plinth.pagestore.tree;
+
+import dev.plinth.pagestore.format.Bytes;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
+
+/**
+ * Estimates where a key is in a page, from the two branch keys that enclose the page. It reads all
+ * three as numbers and interpolates. That is nearly exact for counters, revisions and times, and
+ * close for hashes and random ids.
+ */
+final class KeyEstimate {
+    static final float NONE = -1;
+
+    /** A float represents numbers of 24 bits exactly. */
+    private static final int DROPPED_BITS = Long.SIZE - 24;
+
+    private static final long HIGH_BITS = 0x8080_8080_8080_8080L;
+
+    /** Sets the high bit of each ASCII character that is not a control character. */
+    private static final long PRINTABLE_CARRY = 0x6060_6060_6060_6060L;
+
+    private static final ValueLayout.OfLong STORED_WORD =
+            ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.BIG_ENDIAN);
+    private static final VarHandle KEY_WORD =
+            MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
+
+    private KeyEstimate() {}
+
+    /**
+     * Whether estimates are likely to help. They do not if the key ends in text, which uses few of
+     * a byte's values and is spread unevenly.
+     */
+    static boolean suits(byte[] key, int keyLength) {
+        if (keyLength < Long.BYTES) {
+            return false;
+        }
+        long end = (long) KEY_WORD.get(key, keyLength - Long.BYTES);
+        return (~end & (end + PRINTABLE_CARRY) & HIGH_BITS) != HIGH_BITS;
+    }
+
+    /**
+     * Returns how far the key is on the way from the lower key to the upper one, from 0 to 1, or
+     * {@link #NONE}.
+     *
+     * @param lower an element of a validated branch page, as is {@code upper}
+     */
+    static float between(MemorySegment map, long lower, long upper, byte[] key, int keyLength) {
+        // A branch element begins with the position and the size of its key.
+        long lowerFields = map.get(Bytes.LONG, lower);
+        long upperFields = map.get(Bytes.LONG, upper);
+        int shorter = Math.min((int) (lowerFields >>> 32), (int) (upperFields >>> 32));
+        int common = Math.min(keyLength, shorter);
+        if (common < Long.BYTES) {
+            return NONE;
+        }
+        int lastWord = common - Long.BYTES;
+        long lowerKey = lower + (lowerFields & 0xFFFF_FFFFL);
+        long upperKey = upper + (upperFields & 0xFFFF_FFFFL);
+        int at = 0;
+        while (true) {
+            long low = map.get(STORED_WORD, lowerKey + at);
+            long high = map.get(STORED_WORD, upperKey + at);
+            int equalBytes = Long.numberOfLeadingZeros(low ^ high) >>> 3;
+            int next = Math.min(at + equalBytes, lastWord);
+            if (next == at) {
+                return share((long) KEY_WORD.get(key, at) - low, high - low);
+            }
+            at = next;
+        }
+    }
+
+    private static float share(long part, long whole) {
+        if (Long.compareUnsigned(part, whole) >= 0) {
+            return NONE;
+        }
+        int shift = Long.numberOfLeadingZeros(whole);
+        return (float) (int) (part << shift >>> DROPPED_BITS)
+                / (int) (whole << shift >>> DROPPED_BITS);
+    }
+}
