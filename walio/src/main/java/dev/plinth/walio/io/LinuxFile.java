@@ -171,7 +171,7 @@ final class LinuxFile implements DiskFile {
                 throw new PosixException("fstatfs", path, LinuxCalls.errno(), "");
             }
             long type = status.get(JAVA_LONG, 0) & 0xffff_ffffL;
-            if (!DurableWriteSupport.isKnown(type)) {
+            if (!DurableWrite.isFlagTrusted(type)) {
                 throw new PosixException(
                         "pwritev2",
                         path,

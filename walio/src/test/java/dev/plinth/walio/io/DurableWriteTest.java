@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class DurableWriteSupportTest {
+class DurableWriteTest {
     @ParameterizedTest
     @CsvSource({
         "ext4, 0xef53, true",
@@ -16,6 +16,6 @@ class DurableWriteSupportTest {
         "nfs, 0x6969, false"
     })
     void onlyFileSystemsThatSyncAreTrusted(String name, String magic, boolean isKnown) {
-        assertThat(DurableWriteSupport.isKnown(Long.decode(magic))).as(name).isEqualTo(isKnown);
+        assertThat(DurableWrite.isFlagTrusted(Long.decode(magic))).as(name).isEqualTo(isKnown);
     }
 }
