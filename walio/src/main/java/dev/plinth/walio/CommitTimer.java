@@ -22,10 +22,6 @@ final class CommitTimer {
         startedNanos = NONE;
     }
 
-    boolean isRunning() {
-        return startedNanos != NONE;
-    }
-
     long lastAgeNanos(long nowNanos) {
         long started = lastStartedNanos;
         return started == NONE ? Long.MAX_VALUE : Math.max(0, nowNanos - started);

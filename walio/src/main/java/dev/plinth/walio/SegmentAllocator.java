@@ -14,9 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -38,10 +36,6 @@ import org.jspecify.annotations.Nullable;
 final class SegmentAllocator implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
 
-    /** How long a piece waits for a running commit before it goes ahead anyway. */
-    private static final long YIELD_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(2);
-
-    private static final long YIELD_POLL_NANOS = TimeUnit.MICROSECONDS.toNanos(50);
     private static final long FULL_DISK_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** An elastic log may be this many times larger than its pace asks for. */
@@ -63,7 +57,6 @@ final class SegmentAllocator implements AutoCloseable {
     private final Path directory;
     private final WalOptions options;
     private final WritePathChoice choice;
-    private final BooleanSupplier isCommitRunning;
     private final SegmentSizes sizes;
     private final FillPace pace;
     private final PurgedSegments purged;
@@ -109,18 +102,12 @@ final class SegmentAllocator implements AutoCloseable {
     private volatile LongConsumer onEnd = _ -> {};
 
     SegmentAllocator(
-            Disk disk,
-            Clock clock,
-            Path directory,
-            WalOptions options,
-            WritePathChoice choice,
-            BooleanSupplier isCommitRunning) {
+            Disk disk, Clock clock, Path directory, WalOptions options, WritePathChoice choice) {
         this.disk = disk;
         this.clock = clock;
         this.directory = directory;
         this.options = options;
         this.choice = choice;
-        this.isCommitRunning = isCommitRunning;
         this.sizes = new SegmentSizes(options, clock.monotonicNanos());
         this.pace = new FillPace(sizes.current(), options.isElastic());
         this.purged = new PurgedSegments(options.segmentBytes());
@@ -329,7 +316,6 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     private void shrinkPurged() {
-        yieldToCommits();
         purged.shrink();
         shrunkNanos = clock.monotonicNanos();
     }
@@ -346,9 +332,6 @@ final class SegmentAllocator implements AutoCloseable {
                     options.observer().fellBackToReservedSpace();
                 }
             } else {
-                if (!hurried && options.backgroundFiller()) {
-                    yieldToCommits();
-                }
                 doesDeviceZero = current.zeroPiece(pieceBytes, doesDeviceZero);
                 if (current.zeroedTo() < current.bytes()) {
                     return;
@@ -389,19 +372,6 @@ final class SegmentAllocator implements AutoCloseable {
             file.close();
             disk.unlink(name);
             throw e;
-        }
-    }
-
-    /**
-     * Waits for a running commit, so that it does not queue behind our write. The wait is bounded,
-     * so that the filler makes progress under load.
-     */
-    private void yieldToCommits() {
-        // A thread that is not our own has other logs to serve.
-        for (long waited = 0;
-                driver == null && waited < YIELD_NANOS_MAX && isCommitRunning.getAsBoolean();
-                waited += YIELD_POLL_NANOS) {
-            LockSupport.parkNanos(YIELD_POLL_NANOS);
         }
     }
 

@@ -70,7 +70,7 @@ public final class WriteAheadLog implements AutoCloseable {
     private final WalOptions options;
     private final byte[] metadata;
     private @Nullable Replay replay;
-    private final CommitTimer timer;
+    private final CommitTimer timer = new CommitTimer();
     private final SegmentAllocator allocator;
     private final HeldSegments held;
     private final TailWriter tail;
@@ -103,7 +103,6 @@ public final class WriteAheadLog implements AutoCloseable {
             WalOptions options,
             byte[] metadata,
             Replay replay,
-            CommitTimer timer,
             SegmentAllocator allocator,
             HeldSegments held) {
         this.disk = disk;
@@ -112,7 +111,6 @@ public final class WriteAheadLog implements AutoCloseable {
         this.options = options;
         this.metadata = metadata.clone();
         this.replay = replay;
-        this.timer = timer;
         this.allocator = allocator;
         this.held = held;
         this.tailName = held.lastName();
@@ -167,12 +165,10 @@ public final class WriteAheadLog implements AutoCloseable {
         }
         TemporaryFiles.requireNoCreator(disk, directory);
         TemporaryFiles.removeLeftovers(disk, directory);
-        CommitTimer timer = new CommitTimer();
         WritePathChoice choice =
                 WritePathChoice.make(
                         disk, clock, directory, options, WritePathChoice.CREATE_LIMIT_NANOS);
-        SegmentAllocator allocator =
-                new SegmentAllocator(disk, clock, directory, options, choice, timer::isRunning);
+        SegmentAllocator allocator = new SegmentAllocator(disk, clock, directory, options, choice);
         WriteAheadLog log = null;
         try {
             allocator.start(0, 0);
@@ -182,7 +178,7 @@ public final class WriteAheadLog implements AutoCloseable {
             Replay nothing = new Replay(SnapshotMark.START);
             log =
                     new WriteAheadLog(
-                            disk, clock, names, options, metadata, nothing, timer, allocator, held);
+                            disk, clock, names, options, metadata, nothing, allocator, held);
             log.writeFirst(first.path());
             return log;
         } catch (IOException | RuntimeException e) {
@@ -238,7 +234,6 @@ public final class WriteAheadLog implements AutoCloseable {
             throws IOException {
         LogDirectory names = new LogDirectory(disk, directory);
         Recovery recovery = Recovery.run(disk, names, from, requiredIndex);
-        CommitTimer timer = new CommitTimer();
         HeldSegments held = new HeldSegments();
         SegmentAllocator allocator = null;
         WriteAheadLog log = null;
@@ -248,8 +243,7 @@ public final class WriteAheadLog implements AutoCloseable {
             WritePathChoice choice =
                     WritePathChoice.make(
                             disk, clock, directory, options, WritePathChoice.OPEN_LIMIT_NANOS);
-            allocator =
-                    new SegmentAllocator(disk, clock, directory, options, choice, timer::isRunning);
+            allocator = new SegmentAllocator(disk, clock, directory, options, choice);
             held.adopt(disk, recovery, allocator.writePath().path(), options.sync());
             log =
                     new WriteAheadLog(
@@ -259,7 +253,6 @@ public final class WriteAheadLog implements AutoCloseable {
                             options,
                             recovery.replay().requireMetadata(directory),
                             recovery.replay(),
-                            timer,
                             allocator,
                             held);
             log.goOn(recovery, recovery.replay());

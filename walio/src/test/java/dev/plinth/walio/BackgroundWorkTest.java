@@ -43,7 +43,7 @@ class BackgroundWorkTest {
     private SegmentAllocator allocator() throws IOException {
         WritePathChoice choice =
                 WritePathChoice.make(disk, clock, WAL, OPTIONS, WritePathChoice.CREATE_LIMIT_NANOS);
-        return new SegmentAllocator(disk, clock, WAL, OPTIONS, choice, () -> false);
+        return new SegmentAllocator(disk, clock, WAL, OPTIONS, choice);
     }
 
     private static int doDueWork(SegmentAllocator allocator) throws IOException {
