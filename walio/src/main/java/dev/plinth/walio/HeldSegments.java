@@ -90,15 +90,22 @@ final class HeldSegments {
     }
 
     synchronized void closeAll() throws IOException {
+        unlock(releaseBefore(segments.size()));
+    }
+
+    /**
+     * Closes released segments, all of them even if one fails. That does not wait for the disk,
+     * because they are durable and keep their names.
+     */
+    static void unlock(List<SegmentFile> files) throws IOException {
         IOException failed = null;
-        for (Held segment : segments) {
+        for (SegmentFile file : files) {
             try {
-                segment.file.close();
+                file.close();
             } catch (IOException e) {
                 failed = e;
             }
         }
-        segments.clear();
         if (failed != null) {
             throw failed;
         }

@@ -545,11 +545,6 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Closes a segment after all jobs scheduled for it. */
-    void release(SegmentFile file) throws IOException {
-        add(file::close);
-    }
-
     /** Leaves work to the filler thread, if there is one. */
     void add(Chore chore) throws IOException {
         if (!hasFiller()) {

@@ -563,9 +563,7 @@ public final class WriteAheadLog implements AutoCloseable {
                 && lastSavedIndex == durableIndex
                 && mark.confState() != null) {
             cut(true, mark);
-            for (SegmentFile file : held.releaseOlder()) {
-                allocator.release(file);
-            }
+            HeldSegments.unlock(held.releaseOlder());
         } else if (allocator.isTooLarge()) {
             cut(true, null);
         }
@@ -660,14 +658,14 @@ public final class WriteAheadLog implements AutoCloseable {
 
     /**
      * Unlocks the segments that replay from {@code index} does not need, so that {@link #purge} can
-     * delete them. The last segment that starts below the index stays locked. Any thread.
+     * delete them right away. The last segment that starts below the index stays locked. Any
+     * thread.
      */
     public void releaseTo(long index) throws IOException {
-        for (SegmentFile file : held.releaseTo(index)) {
-            allocator.release(file);
-            releasedBytes.addAndGet(segmentBytes());
-        }
-        if (releasedBytes.get() >= allocator.limitBytes() / SegmentAllocator.LIMIT_PARTS) {
+        List<SegmentFile> released = held.releaseTo(index);
+        HeldSegments.unlock(released);
+        if (releasedBytes.addAndGet(released.size() * segmentBytes())
+                >= allocator.limitBytes() / SegmentAllocator.LIMIT_PARTS) {
             releasedBytes.set(0);
             allocator.add(this::purgeToLimit);
         }
@@ -690,8 +688,7 @@ public final class WriteAheadLog implements AutoCloseable {
     }
 
     private void purgeToLimit() throws IOException {
-        // Closing runs the remaining chores. If this one failed, the later ones would not unlock
-        // their segments, and no purge would get past those.
+        // Closing runs the remaining chores, and must succeed on a disk that refuses changes.
         if (isClosed) {
             return;
         }

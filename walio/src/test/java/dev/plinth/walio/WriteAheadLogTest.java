@@ -431,6 +431,20 @@ class WriteAheadLogTest {
     }
 
     @Test
+    void purgeDeletesReleasedSegmentsWithoutATurnOfTheFiller() throws IOException {
+        try (WriteAheadLog log = create()) {
+            var _ = log.filler(() -> {});
+            for (int i = 1; log.segments().size() < 3; i++) {
+                append(log, 1, i, 3000);
+                log.commit();
+            }
+            List<Path> older = log.segments().subList(0, 2);
+            log.releaseTo(Long.MAX_VALUE);
+            assertThat(log.purge(1)).isEqualTo(older);
+        }
+    }
+
+    @Test
     void releaseKeepsTheSegmentThatContainsTheIndex() throws IOException {
         try (WriteAheadLog log = create()) {
             for (int i = 1; log.segments().size() < 5; i++) {
