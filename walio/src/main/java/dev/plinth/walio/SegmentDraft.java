@@ -3,6 +3,7 @@ package dev.plinth.walio;
 import dev.plinth.walio.io.AllocateMode;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.Errno;
+import dev.plinth.walio.io.HugePages;
 import dev.plinth.walio.io.PosixException;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -14,8 +15,9 @@ final class SegmentDraft {
     /** A device that zeroes a range itself only changes its tables. */
     private static final int DEVICE_PIECE_BYTES = 4 << 20;
 
+    /** The kernel maps its shared huge page of zeros here, which costs the process no memory. */
     private static final MemorySegment ZEROS =
-            Arena.global().allocate(FillPace.LARGE_PIECE_BYTES, 4096);
+            HugePages.allocate(Arena.global(), HugePages.BYTES).asReadOnly();
 
     private final Path path;
     private final SegmentFile file;

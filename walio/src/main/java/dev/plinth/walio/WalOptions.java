@@ -34,8 +34,8 @@ public record WalOptions(
     /** etcd's segment size: 64 000 000 bytes, which is 15 625 blocks. */
     public static final long SEGMENT_BYTES = 64_000_000;
 
-    /** Default size of the batch buffer. */
-    public static final int BUFFER_BYTES = 1 << 20;
+    /** Default size of the batch buffer: one huge page. Only large batches make it that large. */
+    public static final int BUFFER_BYTES = 2 << 20;
 
     /** Checks the ranges. */
     public WalOptions {

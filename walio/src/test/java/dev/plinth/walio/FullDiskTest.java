@@ -156,8 +156,7 @@ class FullDiskTest {
         WritePathChoice choice =
                 WritePathChoice.make(disk, clock, WAL, options, WritePathChoice.CREATE_LIMIT_NANOS);
         // Its filler thread never starts. This test does its work.
-        try (SegmentAllocator allocator =
-                new SegmentAllocator(disk, clock, WAL, options, choice)) {
+        try (SegmentAllocator allocator = new SegmentAllocator(disk, clock, WAL, options, choice)) {
             prepareNext(allocator);
             SegmentAllocator.Prepared taken = allocator.take();
             disk.faults().capacity(SEGMENT_BYTES);

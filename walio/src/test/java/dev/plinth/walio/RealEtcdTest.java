@@ -38,6 +38,10 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(180)
 class RealEtcdTest {
     private static final int PUTS = 300;
+
+    /** So many of them come as one batch of over a megabyte, for which the log's buffer grows. */
+    private static final int PUTS_IN_FIRST_BATCH = 130;
+
     private static final String END_OF_OUTPUT = "";
 
     @TempDir Path directory;
@@ -133,7 +137,9 @@ class RealEtcdTest {
                 byte[] stored = i % 2 == 0 ? entry : withType(entry);
                 log.appendEntry(index, stored, 0, stored.length);
                 log.appendState(TestRecords.state(state.term(), state.vote(), index));
-                log.commit();
+                if (i + 1 >= PUTS_IN_FIRST_BATCH) {
+                    log.commit();
+                }
             }
             return index;
         }

@@ -244,6 +244,41 @@ class WriteAheadLogTest {
         }
     }
 
+    /** The buffer grows twice here: to its capacity, and then for one larger record. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void batchOfAMegabyteTakesOneSync_andGrowingKeepsTheBuffersContent(boolean isElastic)
+            throws IOException {
+        List<Integer> recordsBySync = new ArrayList<>();
+        WalOptions options =
+                SMALL.withSegmentBytes(8 << 20)
+                        .withQuietSegmentBytes(isElastic ? 8 << 20 : 0)
+                        .withBufferBytes(WalOptions.BUFFER_BYTES)
+                        .withZeroAhead(false)
+                        .withObserver(
+                                new WalObserver() {
+                                    @Override
+                                    public void committed(long nanos, int records, long bytes) {
+                                        recordsBySync.add(records);
+                                    }
+                                });
+        List<byte[]> written = new ArrayList<>();
+        try (WriteAheadLog log = WriteAheadLog.create(disk, clock, WAL, METADATA, options)) {
+            recordsBySync.clear();
+            for (int entries : List.of(3, 256, 1)) {
+                for (int i = 0; i < entries; i++) {
+                    written.add(append(log, 1, written.size() + 1, 4096));
+                }
+                log.commit();
+            }
+            written.add(append(log, 1, written.size() + 1, WalOptions.BUFFER_BYTES));
+        }
+        assertThat(recordsBySync).containsExactly(3, 256, 1, 1);
+        assertThat(Replay.read(disk, WAL, SnapshotMark.START).entries())
+                .extracting(LogEntry::bytes)
+                .containsExactlyElementsOf(written);
+    }
+
     @Test
     void replayStartsAfterASnapshotMark() throws IOException {
         SnapshotMark mark = new SnapshotMark(5, 1, new byte[] {8, 1, 40, 0});

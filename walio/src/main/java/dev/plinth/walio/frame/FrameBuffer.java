@@ -3,6 +3,7 @@ package dev.plinth.walio.frame;
 import static java.nio.ByteOrder.LITTLE_ENDIAN;
 
 import dev.plinth.walio.io.Check;
+import dev.plinth.walio.io.HugePages;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -18,9 +19,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A record's bytes are copied once, then read once for the crc while still in the CPU cache. For
  * one record in 16, the crc has a shorter encoding and the data moves by a byte. Nothing is
- * allocated, except when a record is larger than the buffer: the buffer then grows, and shrinks
- * again afterwards if it takes more than 16 MiB. An {@linkplain #elastic elastic} buffer also grows
- * to its usual capacity only when batches need that.
+ * allocated, except when the buffer grows. It reaches its capacity only when a batch needs that: in
+ * one step, or by doubling if it is {@linkplain #elastic elastic}. It grows further for a record
+ * that is larger, and shrinks again afterwards if it takes more than 16 MiB.
  */
 public final class FrameBuffer {
     /** The unit of writes. If direct writes would need larger blocks, we do not use them. */
@@ -43,6 +44,9 @@ public final class FrameBuffer {
 
     /** An elastic buffer begins with this size. */
     private static final int SMALL_BYTES = 8 * BLOCK;
+
+    /** Any other buffer begins with this size, so that small batches can slide. */
+    private static final int FIRST_BYTES = 2 * SLIDE_BYTES;
 
     /** Tags of walpb.Record: field number and wire type. */
     private static final byte TAG_TYPE = 0x08;
@@ -75,7 +79,7 @@ public final class FrameBuffer {
     /**
      * Creates a buffer for records of any size.
      *
-     * @param capacity how many bytes it holds without growing; a multiple of {@link #BLOCK}
+     * @param capacity how many bytes a batch may have; a multiple of {@link #BLOCK}
      */
     public FrameBuffer(Crc32cChain chain, int capacity) {
         this(chain, capacity, null);
@@ -95,7 +99,7 @@ public final class FrameBuffer {
         this.arena = arena;
         this.memory =
                 arena == null
-                        ? Arena.ofAuto().allocate(capacity, BLOCK)
+                        ? Arena.ofAuto().allocate(Math.min(capacity, FIRST_BYTES), BLOCK)
                         : arena.allocate(Math.min(capacity, SMALL_BYTES), BLOCK);
         this.view = memory.asByteBuffer();
     }
@@ -116,7 +120,7 @@ public final class FrameBuffer {
     }
 
     /**
-     * Whether a record with this much data fits without growing the buffer. One block always stays
+     * Whether a record with this much data fits into the buffer's capacity. One block always stays
      * free as a margin.
      */
     public boolean hasRoomFor(long dataBytes) {
@@ -224,9 +228,12 @@ public final class FrameBuffer {
                 throw new IllegalArgumentException(
                         "record of " + dataBytes + " bytes is too large");
             }
-            replaceMemory(
-                    (int) Math.max(capacity, Math.min(2 * memory.byteSize(), normalCapacity)),
-                    tail);
+            // Only an elastic buffer frees the smaller memory at once, so others take one step.
+            long step =
+                    arena == null
+                            ? normalCapacity
+                            : Math.min(2 * memory.byteSize(), normalCapacity);
+            replaceMemory((int) Math.max(capacity, step), tail);
         }
     }
 
@@ -268,7 +275,11 @@ public final class FrameBuffer {
     private void replaceMemory(int capacity, int kept) {
         Arena old = arena;
         Arena owner = old == null ? Arena.ofAuto() : Arena.ofShared();
-        MemorySegment replacement = owner.allocate(capacity, BLOCK);
+        // The garbage collector does not count huge pages, so the sizes of single records get none.
+        MemorySegment replacement =
+                capacity == normalCapacity && capacity >= HugePages.BYTES
+                        ? HugePages.allocate(owner, capacity)
+                        : owner.allocate(capacity, BLOCK);
         MemorySegment.copy(memory, 0, replacement, 0, kept);
         memory = replacement;
         view = replacement.asByteBuffer();

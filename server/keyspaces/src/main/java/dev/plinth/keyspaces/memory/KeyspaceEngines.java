@@ -34,6 +34,9 @@ import org.jspecify.annotations.Nullable;
 public final class KeyspaceEngines implements ReplicaEngines {
     private static final long QUIET_SEGMENT_BYTES = 256 << 10;
 
+    /** Half of the main log's, because many logs may have a large batch at the same time. */
+    private static final int LOG_BUFFER_BYTES = 1 << 20;
+
     /** Most databases need one mapping, and a thousand of them fit any address space. */
     private static final long MAP_BYTES = 128 << 20;
 
@@ -103,6 +106,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
                 new EngineOptions(
                                 WalOptions.defaults()
                                         .withQuietSegmentBytes(QUIET_SEGMENT_BYTES)
+                                        .withBufferBytes(LOG_BUFFER_BYTES)
                                         .withWritePath(writePath),
                                 EngineOptions.SERVER
                                         .database()
