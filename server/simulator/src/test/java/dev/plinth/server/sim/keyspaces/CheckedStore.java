@@ -26,6 +26,7 @@ import dev.plinth.server.sim.StoreSlot;
 import dev.plinth.server.sim.WatchCheck;
 import dev.plinth.server.sim.Workload;
 import dev.plinth.server.state.snapshot.SavedSnapshot;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -211,8 +212,9 @@ final class CheckedStore {
                     }
                     try {
                         slot.backend().forceCommit();
-                    } catch (DatabaseException.Failed e) {
-                        // The fault was meant for the store's own threads, which will find it too.
+                    } catch (DatabaseException.Failed | UncheckedIOException e) {
+                        // The fault was meant for the store's own threads. A checkpoint writes the
+                        // database and then, if one is due, a snapshot file.
                         if (String.valueOf(e.getMessage()).contains("(injected)")) {
                             return;
                         }
