@@ -129,6 +129,18 @@ public interface DiskFile extends AutoCloseable {
      */
     Mapping map(long position, long length, boolean populate) throws IOException;
 
+    /**
+     * Maps the start of the file like {@link #map}, but for writing. Changes are not durable until
+     * the next sync. Write only where the file has data already: elsewhere, a full disk throws
+     * {@link InternalError}.
+     *
+     * @throws PosixException with {@link Errno#EOPNOTSUPP} unless the file system is known to need
+     *     no new space when data is overwritten
+     */
+    default Mapping mapForOverwriting(long length) throws IOException {
+        throw new PosixException("mmap", path(), Errno.EOPNOTSUPP.number());
+    }
+
     /** Hints to the kernel that it can drop the range from the page cache. */
     void dropCache(long position, long length) throws IOException;
 

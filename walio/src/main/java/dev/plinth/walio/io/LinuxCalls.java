@@ -32,6 +32,7 @@ final class LinuxCalls {
     static final int AT_EMPTY_PATH = 0x1000;
     static final int STATX_BASIC_AND_DIOALIGN = 0x07ff | 0x2000;
     static final int PROT_READ = 1;
+    static final int PROT_WRITE = 2;
     static final int MAP_SHARED = 1;
     static final int MAP_POPULATE = 0x8000;
     static final long MAP_FAILED = -1;

@@ -24,6 +24,9 @@ final class LinuxFile implements DiskFile {
     /** The most bytes that the kernel transfers in one call. */
     private static final long TRANSFER_MAX = 0x7fff_f000L;
 
+    /** What {@code statfs} reports for ext2 to ext4. */
+    private static final long EXT4_TYPE = 0xef53;
+
     private static final int IOVEC_BYTES = 16;
     private static final int IOVEC_COUNT_MAX = 1024;
 
@@ -164,22 +167,26 @@ final class LinuxFile implements DiskFile {
         if (isDsyncTrusted) {
             return;
         }
+        long type = fileSystemType();
+        if (!DurableWrite.isFlagTrusted(type)) {
+            throw new PosixException(
+                    "pwritev2",
+                    path,
+                    Errno.EOPNOTSUPP.number(),
+                    "file system " + Long.toHexString(type) + " may ignore RWF_DSYNC");
+        }
+        isDsyncTrusted = true;
+    }
+
+    private long fileSystemType() throws IOException {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment status = arena.allocate(LinuxDisk.STATUS_BYTES_MAX, Long.BYTES);
             if (LinuxCalls.fstatfs(fd(), status) < 0) {
                 failIfRefused("fstatfs");
                 throw new PosixException("fstatfs", path, LinuxCalls.errno(), "");
             }
-            long type = status.get(JAVA_LONG, 0) & 0xffff_ffffL;
-            if (!DurableWrite.isFlagTrusted(type)) {
-                throw new PosixException(
-                        "pwritev2",
-                        path,
-                        Errno.EOPNOTSUPP.number(),
-                        "file system " + Long.toHexString(type) + " may ignore RWF_DSYNC");
-            }
+            return status.get(JAVA_LONG, 0) & 0xffff_ffffL;
         }
-        isDsyncTrusted = true;
     }
 
     /** How many transferred bytes to count as done, so that the next part starts aligned. */
@@ -352,9 +359,24 @@ final class LinuxFile implements DiskFile {
 
     @Override
     public Mapping map(long position, long length, boolean populate) throws IOException {
+        return mmap(position, length, populate, false);
+    }
+
+    @Override
+    public Mapping mapForOverwriting(long length) throws IOException {
+        // Most others may share blocks between files, or write every change to a new place.
+        if (fileSystemType() != EXT4_TYPE) {
+            throw new PosixException("mmap", path, Errno.EOPNOTSUPP.number());
+        }
+        return mmap(0, length, false, true);
+    }
+
+    private Mapping mmap(long position, long length, boolean populate, boolean writable)
+            throws IOException {
+        int protection = LinuxCalls.PROT_READ | (writable ? LinuxCalls.PROT_WRITE : 0);
         DeviceReadCounter reads = DeviceReadCounter.below(status());
         int flags = LinuxCalls.MAP_SHARED | (populate ? LinuxCalls.MAP_POPULATE : 0);
-        long address = LinuxCalls.mmap(length, LinuxCalls.PROT_READ, flags, fd(), position);
+        long address = LinuxCalls.mmap(length, protection, flags, fd(), position);
         if (address == LinuxCalls.MAP_FAILED) {
             int errno = LinuxCalls.errno();
             if (errno == Errno.ENOMEM.number()) {
@@ -363,7 +385,7 @@ final class LinuxFile implements DiskFile {
             }
             throw failure("mmap", errno, length, position);
         }
-        return new LinuxMapping(path, address, length, reads);
+        return new LinuxMapping(path, address, length, writable, reads);
     }
 
     @Override

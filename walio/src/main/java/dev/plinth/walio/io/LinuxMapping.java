@@ -21,15 +21,15 @@ final class LinuxMapping implements Mapping {
     private final MemorySegment segment;
     private final DeviceReadCounter reads;
 
-    LinuxMapping(Path path, long address, long length, DeviceReadCounter reads) {
+    LinuxMapping(Path path, long address, long length, boolean writable, DeviceReadCounter reads) {
         this.path = path;
         this.reads = reads;
         this.address = address;
-        this.segment =
+        MemorySegment bytes =
                 MemorySegment.ofAddress(address)
                         .reinterpret(
-                                length, arena, s -> LinuxCalls.munmap(s.address(), s.byteSize()))
-                        .asReadOnly();
+                                length, arena, s -> LinuxCalls.munmap(s.address(), s.byteSize()));
+        this.segment = writable ? bytes : bytes.asReadOnly();
     }
 
     @Override

@@ -6,7 +6,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.List;
 
 /**
- * A read-only shared view of a file, valid until {@link #close}. Any thread may read it.
+ * A shared view of a file, valid until {@link #close}. Any thread may read it.
  *
  * <p>Closing waits for a handshake with every thread of the JVM, so close rarely and never on a hot
  * path. Reading after that throws {@link IllegalStateException}; it does not crash.
@@ -15,7 +15,7 @@ public interface Mapping extends AutoCloseable {
     /** What {@link #deviceReads} returns if it cannot tell. */
     long UNKNOWN = 0;
 
-    /** The mapped bytes, read-only. */
+    /** The mapped bytes; read-only, unless they are from {@link DiskFile#mapForOverwriting}. */
     MemorySegment segment();
 
     /**

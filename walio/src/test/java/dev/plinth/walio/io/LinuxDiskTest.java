@@ -194,6 +194,27 @@ class LinuxDiskTest {
     }
 
     @Test
+    void onlyExt4IsMappedForOverwritingAndFaultsThereThrow() throws IOException {
+        try (DiskFile file = create("a")) {
+            file.pwrite(bytes("older"), 0);
+            if (!Files.getFileStore(directory).type().startsWith("ext")) {
+                assertThatThrownBy(() -> file.mapForOverwriting(BLOCK))
+                        .isInstanceOf(PosixException.class);
+                return;
+            }
+            try (Mapping mapping = file.mapForOverwriting(4 * BLOCK)) {
+                mapping.segment().copyFrom(bytes("new"));
+                assertThat(Files.readString(directory.resolve("a"))).isEqualTo("newer");
+                MemorySegment missing = mapping.segment().asSlice(3 * BLOCK);
+                MemorySegment present = mapping.segment().asSlice(0, BLOCK);
+                assertThatThrownBy(() -> missing.copyFrom(present))
+                        .isInstanceOf(InternalError.class);
+                assertThatThrownBy(() -> missing.fill((byte) 0)).isInstanceOf(InternalError.class);
+            }
+        }
+    }
+
+    @Test
     void listsRenamesAndRemoves() throws IOException {
         disk.createDirectory(directory.resolve("d"), Disk.OWNER_DIRECTORY);
         create("d/b").close();
