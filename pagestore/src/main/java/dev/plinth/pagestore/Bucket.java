@@ -4,7 +4,6 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.tree.BucketTree;
 import dev.plinth.pagestore.tree.BucketTree.Entry;
-import dev.plinth.pagestore.tree.BucketTree.Kind;
 import dev.plinth.pagestore.tree.TreeSearch;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -217,13 +216,13 @@ public final class Bucket {
 
     /** Inserts or replaces a value. */
     public void put(byte[] key, byte[] value) {
-        checkPut(key, key.length, value.length);
+        checkPut(key.length, value.length);
         tree.put(key, key.length, value, false);
     }
 
     /** Inserts or replaces a value. */
     public void put(byte[] key, MemorySegment value) {
-        checkPut(key, key.length, value.byteSize());
+        checkPut(key.length, value.byteSize());
         tree.put(key, key.length, value, false);
     }
 
@@ -231,11 +230,11 @@ public final class Bucket {
     public void put(MemorySegment key, MemorySegment value) {
         byte[] scratch = writer().scratch(key);
         int keyLength = (int) key.byteSize();
-        checkPut(scratch, keyLength, value.byteSize());
+        checkPut(keyLength, value.byteSize());
         tree.put(scratch, keyLength, value, false);
     }
 
-    private void checkPut(byte[] key, int keyLength, long valueSize) {
+    private void checkPut(int keyLength, long valueSize) {
         writer();
         if (keyLength == 0) {
             throw new DatabaseException.KeyRequired();
@@ -245,9 +244,6 @@ public final class Bucket {
         }
         if (valueSize > VALUE_BYTES_MAX) {
             throw new DatabaseException.ValueTooLarge();
-        }
-        if (tree.kindOf(key, keyLength) == Kind.BUCKET) {
-            throw new DatabaseException.IncompatibleValue();
         }
     }
 
@@ -263,9 +259,6 @@ public final class Bucket {
 
     private void delete(byte[] key, int keyLength) {
         writer();
-        if (tree.kindOf(key, keyLength) == Kind.BUCKET) {
-            throw new DatabaseException.IncompatibleValue();
-        }
         tree.delete(key, keyLength);
     }
 
@@ -371,8 +364,12 @@ public final class Bucket {
     }
 
     /**
-     * How full pages are after a split, from 0.1 to 1.0; the default is 0.5. Use 0.9 or more for a
-     * bucket that only grows at its end. Applies to this transaction only.
+     * How full pages are after a split, from 0.1 to 1.0. Applies to this transaction only.
+     *
+     * <p>Without this call, a split leaves pages half full, with two exceptions. Keys that are
+     * added after all others fill their pages completely. A value of at least eight pages that is
+     * put between other keys gets a leaf of its own, so that later puts do not copy it. {@link
+     * dev.plinth.pagestore.options.FreelistKind#ARRAY} makes no exceptions.
      */
     public void setFillPercent(double value) {
         writer();

@@ -53,10 +53,7 @@ final class CommitWriter {
     }
 
     void loadFreelist(CommittedState state) {
-        Freelist loaded =
-                options.freelist() == FreelistKind.ARRAY
-                        ? new ArrayFreelist()
-                        : new BitmapFreelist();
+        Freelist loaded = followsBbolt() ? new ArrayFreelist() : new BitmapFreelist();
         loaded.load(freePages(state));
         freelist = loaded;
         freeCounts = new FreeCounts(loaded.freeCount(), 0);
@@ -75,6 +72,11 @@ final class CommitWriter {
             saved.compute(state.pages(), free);
         }
         return free;
+    }
+
+    /** Decides where a commit of about so many pages builds them, and where they go. */
+    void prepare(long pages, long highWaterMark) {
+        freelist().prepare(pages, sparePagesMax(highWaterMark));
     }
 
     /**
@@ -131,6 +133,11 @@ final class CommitWriter {
         }
     }
 
+    /** Whether the same operations must produce the same file as in bbolt. */
+    boolean followsBbolt() {
+        return options.freelist() == FreelistKind.ARRAY;
+    }
+
     boolean persistsFreelist() {
         return options.persistFreelist() && options.durability() != Durability.AT_CHECKPOINT;
     }
@@ -148,7 +155,7 @@ final class CommitWriter {
      * pages are free; -1 means never. The extra space is only worth it if commits wait for the
      * device.
      */
-    long sparePagesMax(long highWaterMark) {
+    private long sparePagesMax(long highWaterMark) {
         if (options.durability() != Durability.EVERY_COMMIT || shrinking) {
             return -1;
         }

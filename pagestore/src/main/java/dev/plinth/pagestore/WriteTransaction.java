@@ -82,7 +82,8 @@ public final class WriteTransaction extends Transaction {
         this.txid = txid;
         this.mark = base.mark();
         this.highWaterMark = base.meta().highWaterMark();
-        this.space = new NodeSpace(base.pages(), database.commits().arena(), counters);
+        CommitWriter commits = database.commits();
+        this.space = new NodeSpace(base.pages(), commits.arena(), counters, commits.followsBbolt());
         this.rootTree =
                 BucketTree.at(base.pages(), space, base.meta().root(), base.meta().rootSequence());
         this.memory = new TransactionMemory(base.mapping(), false);
@@ -127,8 +128,7 @@ public final class WriteTransaction extends Transaction {
 
     /**
      * Puts a value into a bucket of this transaction with fewer copies. The value stays in its
-     * source until the commit, and must not change until then. If its key is the new last one, a
-     * last leaf with long values is not written again; so the file may differ from bbolt's.
+     * source until the commit, and must not change until then.
      *
      * @param number which of the source's values it is
      * @throws DatabaseException for the same keys and values as {@link Bucket#put(byte[], byte[])}
@@ -146,9 +146,6 @@ public final class WriteTransaction extends Transaction {
         }
         if (source.length(number) > Bucket.VALUE_BYTES_MAX) {
             throw new DatabaseException.ValueTooLarge();
-        }
-        if (bucket.tree().kindOf(key, key.length) == BucketTree.Kind.BUCKET) {
-            throw new DatabaseException.IncompatibleValue();
         }
         bucket.tree().append(key, source, number);
     }
@@ -290,13 +287,14 @@ public final class WriteTransaction extends Transaction {
         if (preferLowest) {
             database.commits().freelist().preferLowest();
         } else {
-            long pages = rootTree.estimatePages();
-            database.commits()
-                    .freelist()
-                    .prepare(pages, database.commits().sparePagesMax(highWaterMark));
+            database.commits().prepare(rootTree.estimatePages(), highWaterMark);
         }
-        rootTree.spill(sink);
-        recheckCopiedPages();
+        try {
+            rootTree.spill(sink);
+        } finally {
+            // Also after a failure, because damage that makes a copy fail is the better reason.
+            recheckCopiedPages();
+        }
         counters.spillNanos += database.commits().nanos() - rebalanced;
         long freelistPage = prepareFreelist();
         Meta meta =

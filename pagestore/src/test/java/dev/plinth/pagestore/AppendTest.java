@@ -134,9 +134,11 @@ final class AppendTest {
                         values.append(write, key, new byte[4096]);
                     }
                     assertThat(values.copies).isZero();
-                    // The root of the file and the bucket's branch, but none of its leaves.
-                    assertThat(write.stats().nodes()).isLessThanOrEqualTo(2);
                     write.commit();
+                    if (first > 0) {
+                        // The new leaf, the branch, the file's root and the list of free pages.
+                        assertThat(write.stats().pages()).isEqualTo(3 + 3);
+                    }
                 }
                 assertThat(values.copies).isEqualTo(values.all.size());
             }

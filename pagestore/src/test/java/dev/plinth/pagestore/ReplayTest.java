@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import dev.plinth.pagestore.options.FreelistKind;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.LinuxDisk;
 import java.io.IOException;
@@ -28,6 +29,7 @@ class ReplayTest {
         long allocationStep = replay.get("allocSize").getAsLong();
         Options options =
                 Options.defaults()
+                        .withFreelist(FreelistKind.ARRAY)
                         .withPageSize(replay.get("pageSize").getAsInt())
                         .withAllocationStepBytes(
                                 allocationStep == 0

@@ -15,6 +15,8 @@ import java.util.zip.CRC32C;
  * with its overflow pages) are allocated one after another. So pages that are adjacent in the file
  * and were allocated in that order are also adjacent in memory, and can be written together. Owned
  * by the writer.
+ *
+ * <p>After {@link #buildIn}, runs that the file already has take no memory and no write call.
  */
 public final class CommitBuffer {
     /**
@@ -35,7 +37,11 @@ public final class CommitBuffer {
 
     private static final int ALIGNMENT = 4096;
 
+    /** In {@link #chunkOf}, marks a run that is built in the file's mapping. */
+    private static final int IN_FILE = -1;
+
     private final int pageSize;
+    private MemorySegment mapped = MemorySegment.NULL;
     private final List<Chunk> chunks = new ArrayList<>();
     private final RetainedBytes retained = new RetainedBytes();
     private int chunk = -1;
@@ -65,10 +71,16 @@ public final class CommitBuffer {
         this.pageSize = pageSize;
     }
 
+    /** Lets this commit build its runs in a {@link WritableMapping}, as far as that reaches. */
+    public void buildIn(MemorySegment file) {
+        mapped = file;
+    }
+
     /** Adds a run. Its content is undefined. */
     public void add(long page, long runLength) {
         long bytes = runLength * pageSize;
-        if (chunk < 0 || used + bytes > chunks.get(chunk).segment.byteSize()) {
+        boolean isInFile = page * pageSize + bytes <= mapped.byteSize();
+        if (!isInFile && (chunk < 0 || used + bytes > chunks.get(chunk).segment.byteSize())) {
             nextChunk(bytes);
         }
         if (runs == pages.length) {
@@ -78,11 +90,11 @@ public final class CommitBuffer {
             chunkOf = Arrays.copyOf(chunkOf, runs * 2);
         }
         pages[runs] = page;
-        offsets[runs] = used;
+        offsets[runs] = isInFile ? 0 : used;
         lengths[runs] = Math.toIntExact(runLength);
-        chunkOf[runs] = chunk;
+        chunkOf[runs] = isInFile ? IN_FILE : chunk;
         runs++;
-        used += bytes;
+        used += isInFile ? 0 : bytes;
     }
 
     private void nextChunk(long bytes) {
@@ -126,7 +138,11 @@ public final class CommitBuffer {
 
     /** The memory of the last run added. */
     public MemorySegment segment() {
-        return chunks.get(chunk).segment;
+        int run = runs - 1;
+        // Only the run, so that no mistake can reach a committed page.
+        return chunkOf[run] == IN_FILE
+                ? mapped.asSlice(pages[run] * pageSize, bytes(run))
+                : chunks.get(chunk).segment;
     }
 
     /** Where the last run added starts in {@link #segment}. */
@@ -143,6 +159,7 @@ public final class CommitBuffer {
      */
     public void treeEnds() {
         treeRuns = runs;
+        mapped = MemorySegment.NULL;
     }
 
     /** Number of runs with pages of the tree. These come first. */
@@ -166,34 +183,25 @@ public final class CommitBuffer {
      *     comes next
      */
     public int writeTo(DiskFile file, boolean startEarly) throws IOException {
-        long[] order = new long[runs];
-        for (int i = 0; i < runs; i++) {
-            Check.that(
-                    pages[i] <= Long.MAX_VALUE >>> RUN_BITS && i < 1 << RUN_BITS,
-                    "page %d in run %d cannot be sorted",
-                    pages[i],
-                    i);
-            order[i] = pages[i] << RUN_BITS | i;
-        }
-        Arrays.sort(order);
+        long[] order = bufferedRunsByPage();
         checkApart(order);
         int calls = 0;
         int from = 0;
         long started = 0;
         long waiting = 0;
         List<MemorySegment> pieces = new ArrayList<>();
-        while (from < runs) {
+        while (from < order.length) {
             int to = gather(order, from, pieces);
             long position = position(order, from);
             long length = position(order, to - 1) + bytes(run(order, to - 1)) - position;
             calls +=
-                    startEarly || position % PART_BYTES + length <= PART_BYTES
+                    position % PART_BYTES + length <= PART_BYTES
                             ? write(file, pieces, position)
                             : writeInParts(file, pieces, position);
             waiting += length;
             pieces.clear();
             from = to;
-            if (startEarly && waiting >= PIECE_BYTES && from < runs) {
+            if (startEarly && waiting >= PIECE_BYTES && from < order.length) {
                 long next = position(order, from);
                 file.startWriteback(started, next - started);
                 started = next;
@@ -201,6 +209,23 @@ public final class CommitBuffer {
             }
         }
         return calls;
+    }
+
+    private long[] bufferedRunsByPage() {
+        long[] order = new long[runs];
+        int count = 0;
+        for (int i = 0; i < runs; i++) {
+            Check.that(
+                    pages[i] <= Long.MAX_VALUE >>> RUN_BITS && i < 1 << RUN_BITS,
+                    "page %d in run %d cannot be sorted",
+                    pages[i],
+                    i);
+            if (chunkOf[i] != IN_FILE) {
+                order[count++] = pages[i] << RUN_BITS | i;
+            }
+        }
+        Arrays.sort(order, 0, count);
+        return count == runs ? order : Arrays.copyOf(order, count);
     }
 
     /** Returns the number of calls. */
@@ -216,7 +241,8 @@ public final class CommitBuffer {
 
     /**
      * Linux may cache all the bytes of a call as one unit (a folio), and writes a unit back only as
-     * a whole. So no call may be longer than a piece that is written behind.
+     * a whole. So no call may be longer than a piece that is written behind. A later write to a
+     * single page also takes longer the larger its folio is.
      */
     private static int writeInParts(DiskFile file, List<MemorySegment> pieces, long position)
             throws IOException {
@@ -301,6 +327,7 @@ public final class CommitBuffer {
         while (allocated > limit) {
             release(chunks.removeLast());
         }
+        mapped = MemorySegment.NULL;
         chunk = -1;
         used = 0;
         runs = 0;

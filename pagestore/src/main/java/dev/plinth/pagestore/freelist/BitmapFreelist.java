@@ -7,12 +7,13 @@ import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps one bit per page of the file. A device handles one long write much faster than many short
- * ones, so this list tries to give each commit adjacent pages. {@link #prepare} receives the number
- * of pages that a commit will need and looks for a single run. If there is none, the commit extends
+ * Places commits for fast writes. A device handles one long write much faster than many short ones,
+ * so this list tries to give each commit adjacent pages. {@link #prepare} receives the number of
+ * pages that a commit will need and looks for a single run. If there is none, the commit extends
  * the file as long as few pages are free. Otherwise, it uses free pages in ascending order,
  * continuing where the last commit stopped. That reaches the pages that were left alone the
- * longest, where most neighbours have become free in the meantime.
+ * longest, where most neighbours have become free in the meantime. If very many pages are free, it
+ * skips those without a free neighbour.
  *
  * <p>The stored list needs a long run in every commit. Two such runs are reserved and take turns.
  * Otherwise, small allocations would break them up, and the file would grow by a new run every
@@ -35,6 +36,9 @@ public final class BitmapFreelist extends Freelist {
      * run needs a separate write.
      */
     private static final long PAGES_PER_PIECE = 8;
+
+    /** With so many free pages for each one that it needs, a commit can choose among them. */
+    private static final long FREE_PER_NEEDED_PAGE = 16;
 
     /** The pages of two such runs: two additional writes do not matter. */
     private static final long SLACK_PAGES = 16;
@@ -60,12 +64,8 @@ public final class BitmapFreelist extends Freelist {
     /** For larger files (above 64 GiB), {@link ListedPages} would take too much memory. */
     private static final long LISTED_PAGES_MAX = 1 << 24;
 
-    private final PageSet free = new PageSet();
-
     /** The runs reserved for the stored list. The second one has the newer list. */
     private final ListRun[] listRuns = {new ListRun(), new ListRun()};
-
-    private long count;
 
     /** Where to continue searching. Pages 0 and 1 are never free. */
     private long cursor = 2;
@@ -75,6 +75,12 @@ public final class BitmapFreelist extends Freelist {
 
     /** Whether the current commit extends the file. */
     private boolean growing;
+
+    /** Whether the current commit skips free pages that have no free neighbour. */
+    private boolean avoidsSinglePages;
+
+    /** Whether a node has ever needed several pages. Single pages must not use up the runs then. */
+    private boolean needsRuns;
 
     /** Null until the list is first written, and after a rollback. */
     private @Nullable ListedPages listed;
@@ -101,41 +107,39 @@ public final class BitmapFreelist extends Freelist {
     }
 
     @Override
-    public long freeCount() {
-        return count;
-    }
-
-    @Override
     public void prepare(long pages, long spareMax) {
         growing = false;
+        avoidsSinglePages = false;
         if (pages <= 1) {
             return;
         }
-        long first = search(cursor, pages);
-        if (first == 0) {
-            first = search(2, pages);
-        }
+        long first = nextRun(pages);
         if (first != 0) {
             cursor = first;
         } else {
-            absentRun = Math.min(absentRun, pages);
-            growing = count <= spareMax && piecesFor(pages) * PAGES_PER_PIECE > pages + SLACK_PAGES;
+            avoidsSinglePages =
+                    !needsRuns
+                            && pages > SLACK_PAGES
+                            && freeCount() >= pages * FREE_PER_NEEDED_PAGE;
+            growing =
+                    freeCount() <= spareMax
+                            && piecesFor(pages) * PAGES_PER_PIECE > pages + SLACK_PAGES;
         }
     }
 
     /** How many separate runs a commit would use if it took the next free pages. */
     private long piecesFor(long pages) {
-        long pieces = pages > count ? 1 : 0;
-        long rest = Math.min(pages, count);
-        long start = free.next(cursor);
+        long pieces = pages > freeCount() ? 1 : 0;
+        long rest = Math.min(pages, freeCount());
+        long start = free().next(cursor);
         while (rest > 0) {
             if (start == 0) {
-                start = free.next(2);
+                start = free().next(2);
             }
-            long end = free.nextAbsent(start, start + rest);
+            long end = free().nextAbsent(start, start + rest);
             rest -= end - start;
             pieces++;
-            start = free.next(end);
+            start = free().next(end);
         }
         return pieces;
     }
@@ -151,26 +155,37 @@ public final class BitmapFreelist extends Freelist {
     /** Returns the first page of the run; 0 if there is none, or if the file should grow. */
     @Override
     long take(long pages) {
-        if (growing || pages > count || pages >= absentRun) {
+        needsRuns |= pages > 1;
+        return takeNext(pages);
+    }
+
+    private long takeNext(long pages) {
+        if (growing || pages > freeCount() || pages >= absentRun) {
             return 0;
         }
-        long first = search(cursor, pages);
-        if (first == 0 && cursor > 2) {
-            first = search(2, pages);
+        long first = 0;
+        if (pages == 1 && avoidsSinglePages && !free().contains(cursor)) {
+            first = nextRun(2);
         }
         if (first == 0) {
-            absentRun = pages;
+            first = nextRun(pages);
+        }
+        if (first == 0) {
             return 0;
         }
         cursor = first + pages;
         return taken(first, pages);
     }
 
-    private long taken(long first, long pages) {
-        for (long page = first; page < first + pages; page++) {
-            free.remove(page);
+    /** The next run of this length from the cursor on, or else from the start; 0 if none exists. */
+    private long nextRun(long pages) {
+        long first = search(cursor, pages);
+        if (first == 0 && cursor > 2) {
+            first = search(2, pages);
         }
-        count -= pages;
+        if (first == 0) {
+            absentRun = Math.min(absentRun, pages);
+        }
         return first;
     }
 
@@ -186,7 +201,7 @@ public final class BitmapFreelist extends Freelist {
     }
 
     private boolean isFree(ListRun run) {
-        return free.nextAbsent(run.first, run.end) == run.end;
+        return free().nextAbsent(run.first, run.end) == run.end;
     }
 
     @Override
@@ -196,7 +211,7 @@ public final class BitmapFreelist extends Freelist {
                 return taken(run.first, pages);
             }
         }
-        return take(pages);
+        return takeNext(pages);
     }
 
     @Override
@@ -328,13 +343,13 @@ public final class BitmapFreelist extends Freelist {
         if (pages >= absentRun) {
             return 0;
         }
-        long start = free.findRun(from, pages);
+        long start = free().findRun(from, pages);
         while (start != 0) {
             long behind = endOfListRunWithin(start, start + pages);
             if (behind == 0) {
                 return start;
             }
-            start = free.findRun(behind, pages);
+            start = free().findRun(behind, pages);
         }
         return 0;
     }
@@ -350,32 +365,16 @@ public final class BitmapFreelist extends Freelist {
     }
 
     @Override
-    void addFree(long[] pages) {
-        for (long page : pages) {
-            Check.that(free.add(page), "page %d is free twice", page);
-        }
-        count += pages.length;
+    void becameFree(long[] pages) {
         // Each freed page may have created a run of a length that was missing.
         long measured = 0;
         for (long page : pages) {
             if (page >= measured) {
-                long start = free.runStart(page);
-                measured = free.nextAbsent(page, Long.MAX_VALUE);
+                long start = free().runStart(page);
+                measured = free().nextAbsent(page, Long.MAX_VALUE);
                 absentRun = Math.max(absentRun, measured - start + 1);
             }
         }
-    }
-
-    /** Removes the free pages directly before {@code end}. Returns the first of them. */
-    @Override
-    long takeTail(long end) {
-        long newEnd = end;
-        while (newEnd > 2 && free.contains(newEnd - 1)) {
-            newEnd--;
-            free.remove(newEnd);
-            count--;
-        }
-        return newEnd;
     }
 
     @Override
@@ -389,24 +388,12 @@ public final class BitmapFreelist extends Freelist {
     public void preferLowest() {
         cursor = 2;
         growing = false;
+        avoidsSinglePages = false;
         listed = null;
         for (ListRun run : listRuns) {
             run.first = 0;
             run.end = 0;
         }
-    }
-
-    @Override
-    void clearFree() {
-        free.clear();
-        count = 0;
-        absentRun = 1;
-        preferLowest();
-    }
-
-    @Override
-    public long[] freePages() {
-        return free.toArray();
     }
 
     @Override

@@ -17,7 +17,7 @@ import java.util.TreeMap;
  * immediately, even if an old reader stays open for hours. In a database with checkpoints, the
  * durable state counts as such a reader.
  *
- * <p>Subclasses store the free pages and choose among them. Owned by the writer.
+ * <p>Subclasses choose among the free pages. Owned by the writer.
  */
 public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     /** Below this size, it is not worth looking for outdated records. */
@@ -26,6 +26,8 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     private final TreeMap<Long, Pending> pending = new TreeMap<>();
     private final LongLongMap allocatedBy = new LongLongMap();
     private final PageSet freeOrPending = new PageSet();
+    private final PageSet free = new PageSet();
+    private long freeCount;
     private long pendingCount;
     private int prunedSize = PRUNE_SIZE_MIN;
 
@@ -42,18 +44,38 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
 
     Freelist() {}
 
-    public abstract long freeCount();
+    public final long freeCount() {
+        return freeCount;
+    }
+
+    /** The free pages. Subclasses only read the set. */
+    final PageSet free() {
+        return free;
+    }
 
     /** Allocates a run of pages. Returns 0 if there is no run of that length. */
     abstract long take(long pages);
 
+    /** Removes a run from the free pages, and returns its first page. */
+    final long taken(long first, long pages) {
+        for (long page = first; page < first + pages; page++) {
+            free.remove(page);
+        }
+        freeCount -= pages;
+        return first;
+    }
+
     /** Adds pages, in ascending order. */
-    abstract void addFree(long[] pages);
+    private void addFree(long[] pages) {
+        for (long page : pages) {
+            Check.that(free.add(page), "page %d is free twice", page);
+        }
+        freeCount += pages.length;
+        becameFree(pages);
+    }
 
-    abstract void clearFree();
-
-    /** Removes the free pages directly before {@code end}. Returns the first of them. */
-    abstract long takeTail(long end);
+    /** Called after these pages, in ascending order, were added to the free ones. */
+    abstract void becameFree(long[] pages);
 
     /** Whether there is a free run of this length that ends at or before a page. */
     public abstract boolean hasRunBelow(long end, long pages);
@@ -94,15 +116,20 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
      * @return the new end
      */
     public final long trim(long end) {
-        long newEnd = takeTail(end);
+        long newEnd = end;
+        while (free.contains(newEnd - 1)) {
+            newEnd--;
+        }
         for (long page = newEnd; page < end; page++) {
             unlist(page);
         }
-        return newEnd;
+        return taken(newEnd, end - newEnd);
     }
 
     /** The free pages, in ascending order. */
-    public abstract long[] freePages();
+    public final long[] freePages() {
+        return free.toArray();
+    }
 
     /** Number of pages that wait for readers. */
     public final long pendingCount() {
@@ -116,7 +143,9 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     /** Replaces the free pages with these, which must be ascending, unique and not pending. */
     public final void load(long[] pages) {
         freeOrPending.clear();
-        clearFree();
+        free.clear();
+        freeCount = 0;
+        preferLowest();
         for (long page : pages) {
             freeOrPending.add(page);
         }

@@ -78,13 +78,16 @@ public record Options(
         }
     }
 
-    /** bbolt's defaults: durable commits, and a stored array of free pages. */
+    /**
+     * Durable commits and a stored list of free pages, as in bbolt. Pages are placed for fast
+     * commits; with {@link FreelistKind#ARRAY}, they are placed exactly as bbolt places them.
+     */
     public static Options defaults() {
         return new Options(
                 4096,
                 0,
                 false,
-                FreelistKind.ARRAY,
+                FreelistKind.BITMAP,
                 true,
                 false,
                 false,
@@ -104,7 +107,6 @@ public record Options(
         return defaults()
                 .withInitialMapBytes(AddressSpace.affordableBytes(ETCD_MAP_BYTES))
                 .withPopulate(true)
-                .withFreelist(FreelistKind.BITMAP)
                 .withPersistFreelist(false);
     }
 

@@ -4,13 +4,11 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.Pages;
 import dev.plinth.pagestore.format.BranchPage;
 import dev.plinth.pagestore.format.BucketHeader;
-import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.PageHeader;
 import dev.plinth.pagestore.format.ValueSource;
 import dev.plinth.walio.io.Check;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -42,6 +40,7 @@ public final class BucketTree {
     private long inlineEnd;
     private long sequence;
     private double fillPercent = DEFAULT_FILL_PERCENT;
+    private boolean hasFillPercent;
     private @Nullable PageNode root;
 
     /** Open nested buckets, sorted by name. A commit visits them in this order. */
@@ -54,6 +53,9 @@ public final class BucketTree {
      * The last leaf, once something was added there. Appending then needs no search from the root.
      */
     private @Nullable PageNode rightmost;
+
+    /** Whether a key was added after all others. */
+    private boolean hasGrownAtEnd;
 
     /** Counts changes, so that cursors know when to find their position again. */
     private int changes;
@@ -146,6 +148,16 @@ public final class BucketTree {
 
     public void setFillPercent(double value) {
         fillPercent = value;
+        hasFillPercent = true;
+    }
+
+    /** Whether the caller has chosen the fill level. */
+    boolean hasFillPercent() {
+        return hasFillPercent;
+    }
+
+    boolean hasGrownAtEnd() {
+        return hasGrownAtEnd;
     }
 
     int changes() {
@@ -263,128 +275,65 @@ public final class BucketTree {
     // ---------------------------------------------------------------- changing
 
     /**
-     * Inserts or replaces an element and copies its bytes. The caller must check sizes and flags.
+     * Inserts or replaces an element and copies its bytes. The caller must check the sizes.
+     *
+     * @throws DatabaseException.IncompatibleValue if a value would replace a bucket
      */
     public void put(byte[] key, int keyLength, MemorySegment value, boolean isBucket) {
-        PageNode leaf = leafFor(key, keyLength);
-        int valueSize = (int) value.byteSize();
-        long place = space().arena.reserve((long) keyLength + valueSize);
-        MemorySegment target = space().arena.segment(place);
-        long offset = ByteArena.offset(place);
-        MemorySegment.copy(key, 0, target, ValueLayout.JAVA_BYTE, offset, keyLength);
-        MemorySegment.copy(value, 0, target, offset + keyLength, valueSize);
-        place(leaf, key, keyLength, place, valueSize, isBucket);
+        Descent found = descend(key, keyLength, isBucket);
+        place(found, space().leafElement(key, keyLength, value, isBucket));
     }
 
     /** Like the method above, with the value in an array. */
     public void put(byte[] key, int keyLength, byte[] value, boolean isBucket) {
-        PageNode leaf = leafFor(key, keyLength);
-        long place = space().arena.reserve((long) keyLength + value.length);
-        MemorySegment target = space().arena.segment(place);
-        long offset = ByteArena.offset(place);
-        MemorySegment.copy(key, 0, target, ValueLayout.JAVA_BYTE, offset, keyLength);
-        MemorySegment.copy(
-                value, 0, target, ValueLayout.JAVA_BYTE, offset + keyLength, value.length);
-        place(leaf, key, keyLength, place, value.length, isBucket);
+        Descent found = descend(key, keyLength, isBucket);
+        place(found, space().leafElement(key, keyLength, value, isBucket));
     }
 
-    /** Inserts or replaces a value that stays in its source until it is read or written. */
+    /** Like {@link #put}, but the value stays in its source until it is read or written. */
     public void append(byte[] key, ValueSource source, int number) {
-        long place = space().refer(key, source, number);
-        PageNode leaf = rightmost == null ? leafAfterFullOne(key, place) : null;
-        if (leaf == null) {
-            leaf = leafFor(key, key.length);
-        }
-        leaf.setInSource(place(leaf, key, key.length, place, source.length(number), false));
+        Descent found = descend(key, key.length, false);
+        place(found, space().leafElement(key, source, number));
     }
 
-    /**
-     * Adds an empty last leaf for a key beyond all others, if the present one has several values
-     * that each fill a page. Copying those to new pages would save no space. Otherwise null.
-     */
-    private @Nullable PageNode leafAfterFullOne(byte[] key, long keyPlace) {
-        MemorySegment map = pages.map();
-        PageNode node = rootNode();
-        for (int depth = 0; !node.isLeaf() && depth < Pages.DEPTH_MAX; depth++) {
-            int last = node.count() - 1;
-            if (node.childNode(last) == null) {
-                long page = pages.locate(node.child(last));
-                if (PageHeader.isLeaf(map, page)) {
-                    int count = PageHeader.count(map, page);
-                    if (count < 2
-                            || pages.runLength(page) <= count
-                            || !isAfter(key, LeafPage.element(page, count - 1))) {
-                        return null;
-                    }
-                    rightmost = node.addLeaf(keyPlace, key.length);
-                    return rightmost;
-                }
+    private Descent descend(byte[] key, int keyLength, boolean mayBeBucket) {
+        Descent descent = space().descent;
+        PageNode last = rightmost;
+        if (last != null
+                && last.count() > 0
+                && last.compareKey(last.count() - 1, key, keyLength) < 0) {
+            descent.skipToEnd(last);
+        } else {
+            descent.search(this, key, keyLength);
+        }
+        if (descent.isBucket() && !mayBeBucket) {
+            throw new DatabaseException.IncompatibleValue();
+        }
+        return descent;
+    }
+
+    private void place(Descent found, long element) {
+        PageNode leaf = found.load(this);
+        int index = found.index();
+        if (index >= 0) {
+            leaf.replace(index, element);
+        } else {
+            leaf.insert(-index - 1, element);
+            if (found.isLastLeaf() && -index == leaf.count()) {
+                rightmost = leaf;
+                hasGrownAtEnd = true;
             }
-            node = node.readChild(last);
         }
-        return null;
-    }
-
-    private boolean isAfter(byte[] key, long element) {
-        MemorySegment map = pages.map();
-        return Bytes.compare(
-                        map,
-                        LeafPage.keyOffset(map, element),
-                        LeafPage.keySize(map, element),
-                        key,
-                        key.length)
-                < 0;
-    }
-
-    /** Returns the element's index. */
-    private int place(
-            PageNode leaf, byte[] key, int keyLength, long place, int valueSize, boolean isBucket) {
-        int last = leaf.count() - 1;
-        // A key after the last one needs no search. As in PageNode.search, negative means new.
-        int index =
-                last >= 0 && leaf.compareKey(last, key, keyLength) < 0
-                        ? -(last + 1) - 1
-                        : leaf.search(key, keyLength);
-        boolean replace = index >= 0;
-        int at = replace ? index : -index - 1;
-        leaf.putLeaf(at, replace, place, keyLength, valueSize, isBucket);
         changes++;
-        return at;
     }
 
-    /** Whether the key belongs to a bucket or a value, or does not exist. */
+    /** Whether the key belongs to a bucket or a value, or does not exist. For writers. */
     public Kind kindOf(byte[] key, int keyLength) {
-        PageNode hint = rightmost;
-        if (hint != null
-                && hint.count() > 0
-                && hint.compareKey(hint.count() - 1, key, keyLength) < 0) {
+        Descent found = descend(key, keyLength, true);
+        if (found.index() < 0) {
             return Kind.MISSING;
         }
-        PageNode node = root;
-        if (node == null) {
-            return kindOfElement(findElement(key, keyLength));
-        }
-        while (!node.isLeaf()) {
-            int index = node.searchChild(key, keyLength);
-            PageNode child = node.childNode(index);
-            if (child == null) {
-                long page = pages.locate(node.child(index));
-                return kindOfElement(TreeSearch.find(pages, page, key, keyLength));
-            }
-            node = child;
-        }
-        int index = node.search(key, keyLength);
-        if (index < 0) {
-            return Kind.MISSING;
-        }
-        return node.isBucket(index) ? Kind.BUCKET : Kind.VALUE;
-    }
-
-    private Kind kindOfElement(long element) {
-        if (element == TreeSearch.NOT_FOUND) {
-            return Kind.MISSING;
-        }
-        return LeafPage.isBucket(pages.map(), element) ? Kind.BUCKET : Kind.VALUE;
+        return found.isBucket() ? Kind.BUCKET : Kind.VALUE;
     }
 
     /** What a key refers to. */
@@ -394,43 +343,22 @@ public final class BucketTree {
         BUCKET
     }
 
-    /** Deletes a key. Does nothing if it does not exist. */
+    /**
+     * Deletes a key. Does nothing if it does not exist.
+     *
+     * @throws DatabaseException.IncompatibleValue if it is the name of a bucket
+     */
     public void delete(byte[] key, int keyLength) {
-        if (kindOf(key, keyLength) == Kind.MISSING) {
-            return;
-        }
-        PageNode leaf = leafFor(key, keyLength);
-        int index = leaf.search(key, keyLength);
-        if (index < 0) {
-            throw pages.corrupted(leaf.page, "keys are out of order across pages");
-        }
-        leaf.remove(index);
-        setUnbalanced(leaf);
-        changes++;
+        remove(descend(key, keyLength, false));
     }
 
-    private PageNode leafFor(byte[] key, int keyLength) {
-        PageNode hint = rightmost;
-        if (hint != null
-                && hint.count() > 0
-                && hint.compareKey(hint.count() - 1, key, keyLength) <= 0) {
-            return hint;
+    private void remove(Descent found) {
+        if (found.index() >= 0) {
+            PageNode leaf = found.load(this);
+            leaf.remove(found.index());
+            setUnbalanced(leaf);
+            changes++;
         }
-        PageNode node = rootNode();
-        boolean right = true;
-        int depth = 0;
-        while (!node.isLeaf()) {
-            int index = node.searchChild(key, keyLength);
-            right &= index == node.count() - 1;
-            node = node.readChild(index);
-            if (++depth > Pages.DEPTH_MAX) {
-                throw TreeSearch.tooDeep(pages, node.page * pages.pageSize());
-            }
-        }
-        if (right) {
-            rightmost = node;
-        }
-        return node;
     }
 
     /** Makes the commit check whether the node is now too small. */
@@ -497,7 +425,7 @@ public final class BucketTree {
             throw new IllegalStateException("no such bucket");
         }
         openChildren.remove(name);
-        delete(name, name.length);
+        remove(descend(name, name.length, true));
         // The new parent needs the header even if the content did not change.
         child.rootNode();
         return child;
@@ -524,7 +452,7 @@ public final class BucketTree {
         }
         child.freeAll(sink, 0);
         openChildren.remove(name);
-        delete(name, name.length);
+        remove(descend(name, name.length, true));
     }
 
     private void freeAll(PageSink sink, int nesting) {

@@ -4,12 +4,13 @@ import dev.plinth.pagestore.file.RetainedBytes;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /**
- * The keys and values written in a transaction, in native memory, until the commit has stored them.
- * It is append-only within a transaction, and {@link #reset} keeps the chunks for the next one.
- * Owned by the writer.
+ * The elements, keys and values written in a transaction, in native memory, until the commit has
+ * stored them. It is append-only within a transaction, and {@link #reset} keeps the chunks for the
+ * next one. Owned by the writer.
  *
  * <p>A negative long identifies a position in the arena. The sign distinguishes it from an offset
  * in the mapping, the next 31 bits are the chunk, and the low 32 bits are the offset in the chunk.
@@ -21,6 +22,9 @@ public final class ByteArena {
     private final List<Chunk> chunks = new ArrayList<>();
     private final RetainedBytes retained = new RetainedBytes();
     private int current = -1;
+
+    /** The memory of each chunk up to the current one. Every access to a new element needs it. */
+    private MemorySegment[] segments = new MemorySegment[8];
 
     /** How many bytes of the current chunk are in use. */
     private long used;
@@ -35,7 +39,7 @@ public final class ByteArena {
 
     /** Reserves contiguous bytes; their content is undefined. */
     long reserve(long bytes) {
-        if (current < 0 || used + bytes > chunks.get(current).segment.byteSize()) {
+        if (current < 0 || used + bytes > segments[current].byteSize()) {
             nextChunk(bytes);
         }
         long place = Long.MIN_VALUE | (long) current << 32 | used;
@@ -44,7 +48,7 @@ public final class ByteArena {
     }
 
     MemorySegment segment(long place) {
-        return chunks.get((int) (place >>> 32) & 0x7FFF_FFFF).segment;
+        return segments[(int) (place >>> 32) & 0x7FFF_FFFF];
     }
 
     static long offset(long place) {
@@ -68,6 +72,10 @@ public final class ByteArena {
             chunks.add(new Chunk(arena, segment));
             total += segment.byteSize();
         }
+        if (current == segments.length) {
+            segments = Arrays.copyOf(segments, 2 * current);
+        }
+        segments[current] = chunks.get(current).segment;
     }
 
     /** Discards the content and frees memory above a limit. */

@@ -1,6 +1,9 @@
 package dev.plinth.pagestore.tree;
 
 import dev.plinth.pagestore.file.Pages;
+import dev.plinth.pagestore.format.BranchPage;
+import dev.plinth.pagestore.format.Bytes;
+import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.ValueSource;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -8,45 +11,110 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Shared by all nodes of a write transaction: the committed pages, the newly written bytes, and the
- * counters. Translates the position of a key into a memory segment.
+ * Shared by all nodes of a write transaction: the committed pages, the new elements, and the
+ * counters. A <em>place</em> is an offset in the mapping or a position in the {@link ByteArena}.
+ *
+ * <p>A new element has the same form as one in a page, and its key and value follow it directly. So
+ * a node reads and copies both kinds in the same way.
  */
 public final class NodeSpace {
+    /** Marks a new leaf element that has a reference to a source in place of its value. */
+    private static final int IN_SOURCE_FLAG = 0x02;
+
     final Pages pages;
     final ByteArena arena;
     final TreeCounters counters;
+    final Descent descent = new Descent();
+
+    /** Whether nodes must be divided into exactly the pages that bbolt would write. */
+    final boolean followsBbolt;
+
     private final List<ValueSource> sources = new ArrayList<>();
 
-    public NodeSpace(Pages pages, ByteArena arena, TreeCounters counters) {
+    public NodeSpace(Pages pages, ByteArena arena, TreeCounters counters, boolean followsBbolt) {
         this.pages = pages;
         this.arena = arena;
         this.counters = counters;
+        this.followsBbolt = followsBbolt;
     }
 
-    /**
-     * Stores a key, followed by two numbers in place of its value: which source, and which value.
-     */
-    @SuppressWarnings("ReferenceEquality") // only saves a slot
-    long refer(byte[] key, ValueSource source, int number) {
-        if (sources.isEmpty() || sources.getLast() != source) {
-            sources.add(source);
-        }
-        long place = arena.reserve((long) key.length + Long.BYTES);
-        MemorySegment target = arena.segment(place);
-        long at = ByteArena.offset(place);
-        MemorySegment.copy(key, 0, target, ValueLayout.JAVA_BYTE, at, key.length);
-        long reference = (sources.size() - 1L) << 32 | Integer.toUnsignedLong(number);
-        target.set(ValueLayout.JAVA_LONG_UNALIGNED, at + key.length, reference);
+    /** Stores a leaf element, and returns its place. */
+    long leafElement(byte[] key, int keyLength, byte[] value, boolean isBucket) {
+        long place = withKey(key, keyLength, flags(isBucket), value.length, value.length);
+        long at = ByteArena.offset(place) + Elements.SIZE + keyLength;
+        MemorySegment.copy(value, 0, arena.segment(place), ValueLayout.JAVA_BYTE, at, value.length);
         return place;
     }
 
-    /** Copies the key that {@link #refer} has stored, and then its value from the source. */
-    void copyReferred(long place, int keySize, MemorySegment target, long offset) {
+    /** Stores a leaf element, and returns its place. */
+    long leafElement(byte[] key, int keyLength, MemorySegment value, boolean isBucket) {
+        int valueSize = (int) value.byteSize();
+        long place = withKey(key, keyLength, flags(isBucket), valueSize, valueSize);
+        long at = ByteArena.offset(place) + Elements.SIZE + keyLength;
+        MemorySegment.copy(value, 0, arena.segment(place), at, valueSize);
+        return place;
+    }
+
+    /**
+     * Stores a leaf element with two numbers in place of its value: which source, and which value.
+     */
+    @SuppressWarnings("ReferenceEquality") // only saves a slot
+    long leafElement(byte[] key, ValueSource source, int number) {
+        if (sources.isEmpty() || sources.getLast() != source) {
+            sources.add(source);
+        }
+        long place = withKey(key, key.length, IN_SOURCE_FLAG, source.length(number), Long.BYTES);
+        long reference = (sources.size() - 1L) << 32 | Integer.toUnsignedLong(number);
+        arena.segment(place)
+                .set(Bytes.LONG, ByteArena.offset(place) + Elements.SIZE + key.length, reference);
+        return place;
+    }
+
+    private static int flags(boolean isBucket) {
+        return isBucket ? LeafPage.BUCKET_FLAG : 0;
+    }
+
+    private long withKey(byte[] key, int keyLength, int flags, int valueSize, int room) {
+        long place = arena.reserve((long) Elements.SIZE + keyLength + room);
+        MemorySegment target = arena.segment(place);
+        long at = ByteArena.offset(place);
+        LeafPage.writeElement(target, at, flags, Elements.SIZE, keyLength, valueSize);
+        MemorySegment.copy(key, 0, target, ValueLayout.JAVA_BYTE, at + Elements.SIZE, keyLength);
+        return place;
+    }
+
+    /** Stores a branch element with a copy of the key at a place, and returns its own place. */
+    long branchElement(long keyPlace, int keySize, long child) {
+        long place = arena.reserve((long) Elements.SIZE + keySize);
+        MemorySegment target = arena.segment(place);
+        long at = ByteArena.offset(place);
+        BranchPage.writeElement(target, at, Elements.SIZE, keySize, child);
+        MemorySegment.copy(
+                segment(keyPlace), offset(keyPlace), target, at + Elements.SIZE, keySize);
+        return place;
+    }
+
+    /** Whether the value of the leaf element at a place is still in its source. */
+    boolean isInSource(long place) {
+        return ByteArena.contains(place)
+                && LeafPage.flags(arena.segment(place), ByteArena.offset(place)) == IN_SOURCE_FLAG;
+    }
+
+    /**
+     * Copies an element whose value is in its source, like {@link Elements#copy}.
+     *
+     * @return where the value ends in the target
+     */
+    long copyFromSource(long place, MemorySegment target, long element, long data) {
         MemorySegment stored = arena.segment(place);
         long at = ByteArena.offset(place);
-        MemorySegment.copy(stored, at, target, offset, keySize);
-        long reference = stored.get(ValueLayout.JAVA_LONG_UNALIGNED, at + keySize);
-        sources.get((int) (reference >>> 32)).copyTo((int) reference, target, offset + keySize);
+        int keySize = LeafPage.keySize(stored, at);
+        int valueSize = LeafPage.valueSize(stored, at);
+        LeafPage.writeElement(target, element, 0, (int) (data - element), keySize, valueSize);
+        MemorySegment.copy(stored, at + Elements.SIZE, target, data, keySize);
+        long reference = stored.get(Bytes.LONG, at + Elements.SIZE + keySize);
+        sources.get((int) (reference >>> 32)).copyTo((int) reference, target, data + keySize);
+        return data + keySize + valueSize;
     }
 
     MemorySegment segment(long place) {

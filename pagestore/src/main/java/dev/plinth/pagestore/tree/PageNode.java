@@ -10,43 +10,55 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A page being modified. The elements are in parallel arrays. Keys and values stay where they are:
- * in the mapping if they were read, in the transaction's {@link ByteArena} if they are new. So
- * loading a page copies no keys or values, and a put copies its bytes once, or leaves the value in
- * its source.
+ * A page being modified. It is a list of places ({@link NodeSpace}), one for each element. The
+ * elements stay where they are, with their keys and values: in the mapping if they are committed,
+ * and in the transaction's {@link ByteArena} if they are new. So loading a page copies nothing, a
+ * change only moves places, and {@link #write} copies each stretch of unchanged elements at once.
  *
- * <pre>
- *  element i     leaf                                branch
- *  places[i]     key, directly followed by value     key
- *  sizes[i]      two flags | key size | value size   key size
- *  children[i]   -                                   page id of the child
- *  nodes[i]      -                                   the child's node, if it is loaded
- * </pre>
+ * <p>The list is only made at the first change. Most branches never need it: their children move to
+ * other pages but keep their first keys, so the commit copies the page and corrects these ids.
  */
 final class PageNode {
-    private static final int SIZE_BITS = 31;
-    private static final long SIZE_MASK = (1L << SIZE_BITS) - 1;
-    private static final long BUCKET_BIT = 1L << (2 * SIZE_BITS);
-    private static final long IN_SOURCE_BIT = BUCKET_BIT << 1;
-    private static final long[] NO_CHILDREN = new long[0];
     private static final @Nullable PageNode[] NO_NODES = new @Nullable PageNode[0];
+    private static final long[] NOT_LISTED = new long[0];
     private static final int FIRST_CAPACITY = 8;
+
+    /** Room for this many insertions, before the arrays of a loaded page must grow. */
+    private static final int SPARE_CAPACITY = 2;
+
+    /** A run wastes less than a page, which is at most an eighth of so many. */
+    private static final int LARGE_PAGES = 8;
 
     final NodeSpace space;
     @Nullable PageNode parent;
     private boolean leaf;
     private int count;
-    private long[] places;
-    private long[] sizes;
-    private long[] children;
+
+    /** The place of each element. Like {@link #dataBytes}, only valid once they are listed. */
+    private long[] elements = NOT_LISTED;
+
+    /** For each element of a branch, the node of its child if that is loaded. */
     private @Nullable PageNode[] nodes;
+
+    /** The size of all keys and values. */
     private long dataBytes;
+
+    /** Where the page that was loaded starts in the mapping. */
+    private long offset;
+
+    /** Until this is set, the elements are those of that page. */
+    private boolean isListed;
+
+    private boolean hasNewLargeValue;
 
     /** The committed page that this node replaces; 0 if there is none. */
     long page;
 
     /** Number of pages that it takes, including overflow pages. */
     long pages;
+
+    /** The page that the parent must point to, if the commit has left its element as it is. */
+    long movedTo;
 
     /** The key under which the parent lists this node: its first key when it was loaded. */
     private long nameInParent;
@@ -62,14 +74,14 @@ final class PageNode {
     private PageNode(NodeSpace space, boolean leaf, int capacity) {
         this.space = space;
         this.leaf = leaf;
-        this.places = new long[capacity];
-        this.sizes = new long[capacity];
-        this.children = leaf ? NO_CHILDREN : new long[capacity];
         this.nodes = leaf ? NO_NODES : new @Nullable PageNode[capacity];
     }
 
     static PageNode empty(NodeSpace space, boolean leaf) {
-        return new PageNode(space, leaf, FIRST_CAPACITY);
+        PageNode node = new PageNode(space, leaf, FIRST_CAPACITY);
+        node.elements = new long[FIRST_CAPACITY];
+        node.isListed = true;
+        return node;
     }
 
     /**
@@ -81,38 +93,39 @@ final class PageNode {
         MemorySegment map = space.pages.map();
         boolean leaf = PageHeader.isLeaf(map, offset);
         int count = PageHeader.count(map, offset);
-        PageNode node = new PageNode(space, leaf, count + 2);
+        PageNode node = new PageNode(space, leaf, count + SPARE_CAPACITY);
         node.parent = parent;
         node.page = page;
         node.pages = page == 0 ? 0 : PageHeader.overflow(map, offset) + 1;
         node.count = count;
-        for (int i = 0; i < count; i++) {
-            if (leaf) {
-                long element = LeafPage.element(offset, i);
-                int keySize = LeafPage.keySize(map, element);
-                int valueSize = LeafPage.valueSize(map, element);
-                node.places[i] = LeafPage.keyOffset(map, element);
-                node.sizes[i] = pack(LeafPage.isBucket(map, element), keySize, valueSize);
-                node.dataBytes += (long) keySize + valueSize;
-            } else {
-                long element = BranchPage.element(offset, i);
-                int keySize = BranchPage.keySize(map, element);
-                node.places[i] = BranchPage.keyOffset(map, element);
-                node.sizes[i] = pack(false, keySize, 0);
-                node.children[i] = BranchPage.child(map, element);
-                node.dataBytes += keySize;
-            }
-        }
+        node.offset = offset;
         if (count > 0) {
-            node.nameInParent = node.places[0];
+            node.nameInParent = node.keyPlace(0);
             node.nameInParentSize = node.keySize(0);
         }
         space.counters.nodes++;
         return node;
     }
 
-    private static long pack(boolean bucket, int keySize, int valueSize) {
-        return (bucket ? BUCKET_BIT : 0) | (long) keySize << SIZE_BITS | valueSize;
+    /** Prepares the node for a change. */
+    private void listElements() {
+        if (isListed) {
+            return;
+        }
+        MemorySegment map = space.pages.map();
+        long[] places = new long[count + SPARE_CAPACITY];
+        long bytes = 0;
+        for (int i = 0; i < count; i++) {
+            places[i] = LeafPage.element(offset, i);
+            bytes += Elements.dataBytes(leaf, map, places[i]);
+        }
+        elements = places;
+        dataBytes = bytes;
+        isListed = true;
+    }
+
+    private long element(int index) {
+        return isListed ? elements[index] : LeafPage.element(offset, index);
     }
 
     boolean isLeaf() {
@@ -127,61 +140,115 @@ final class PageNode {
      * Where the key is, directly followed by the value. Fetches a value from its source for that.
      */
     long place(int index) {
-        if (isInSource(index)) {
-            long whole = space.arena.reserve((long) keySize(index) + valueSize(index));
-            space.copyReferred(
-                    places[index], keySize(index), space.segment(whole), NodeSpace.offset(whole));
-            places[index] = whole;
-            sizes[index] &= ~IN_SOURCE_BIT;
+        long element = element(index);
+        if (leaf && space.isInSource(element)) {
+            long whole = space.arena.reserve(elementBytes(index));
+            long at = ByteArena.offset(whole);
+            space.copyFromSource(element, space.segment(whole), at, at + Elements.SIZE);
+            elements[index] = whole;
         }
-        return places[index];
+        return keyPlace(index);
     }
 
     long keyPlace(int index) {
-        return places[index];
-    }
-
-    /** Marks an element whose place is from {@link NodeSpace#refer}. */
-    void setInSource(int index) {
-        sizes[index] |= IN_SOURCE_BIT;
-    }
-
-    private boolean isInSource(int index) {
-        return (sizes[index] & IN_SOURCE_BIT) != 0;
+        long element = element(index);
+        return ByteArena.contains(element)
+                ? element + Elements.SIZE
+                : Elements.keyOffset(leaf, space.pages.map(), element);
     }
 
     int keySize(int index) {
-        return (int) (sizes[index] >>> SIZE_BITS & SIZE_MASK);
+        long element = element(index);
+        return Elements.keySize(leaf, space.segment(element), NodeSpace.offset(element));
     }
 
     int valueSize(int index) {
-        return (int) (sizes[index] & SIZE_MASK);
+        long element = element(index);
+        return LeafPage.valueSize(space.segment(element), NodeSpace.offset(element));
     }
 
     boolean isBucket(int index) {
-        return (sizes[index] & BUCKET_BIT) != 0;
+        long element = element(index);
+        return LeafPage.isBucket(space.segment(element), NodeSpace.offset(element));
     }
 
     long child(int index) {
-        return children[index];
+        long element = element(index);
+        return BranchPage.child(space.segment(element), NodeSpace.offset(element));
     }
 
     @Nullable PageNode childNode(int index) {
         return nodes[index];
     }
 
+    private long dataBytes(int index) {
+        long element = element(index);
+        return Elements.dataBytes(leaf, space.segment(element), NodeSpace.offset(element));
+    }
+
     long elementBytes(int index) {
-        return (long) LeafPage.ELEMENT_SIZE + keySize(index) + valueSize(index);
+        return Elements.SIZE + dataBytes(index);
+    }
+
+    /** Whether an element is so large that a leaf of its own wastes little space. */
+    boolean isLarge(int index) {
+        return isLargeSize(dataBytes(index));
+    }
+
+    private boolean isLargeSize(long bytes) {
+        return bytes >= (long) LARGE_PAGES * space.pages.pageSize();
+    }
+
+    /** Whether this transaction has put such an element into the leaf. */
+    boolean hasNewLargeValue() {
+        return hasNewLargeValue;
     }
 
     /** Size of the whole node as one page, including the header. */
     long serializedBytes() {
-        return PageHeader.SIZE + (long) LeafPage.ELEMENT_SIZE * count + dataBytes;
+        listElements();
+        return PageHeader.SIZE + (long) Elements.SIZE * count + dataBytes;
+    }
+
+    /** Size of the elements {@code [from, to)} as one page. */
+    long serializedBytes(int from, int to) {
+        if (from == 0 && to == count) {
+            return serializedBytes();
+        }
+        long bytes = PageHeader.SIZE;
+        for (int i = from; i < to; i++) {
+            bytes += elementBytes(i);
+        }
+        return bytes;
+    }
+
+    /**
+     * How many elements the node's committed page has, if the node begins with all of them;
+     * otherwise 0.
+     */
+    int unchangedPageElements() {
+        listElements();
+        int old = PageHeader.count(space.pages.map(), offset);
+        boolean hasAll =
+                old > 0
+                        && old <= count
+                        && elements[0] == LeafPage.element(offset, 0)
+                        && endOfStretch(0, old) == old;
+        return hasAll ? old : 0;
+    }
+
+    /** The end of the elements that directly follow the one at {@code from} in its page. */
+    private int endOfStretch(int from, int limit) {
+        int end = from + 1;
+        while (end < limit && elements[end] == elements[end - 1] + Elements.SIZE) {
+            end++;
+        }
+        return end;
     }
 
     /** An estimate of how many pages this node and those below it will take. */
     long estimatePages(double fillPercent) {
-        long bytes = serializedBytes();
+        long bytes = isListed || pages > 1 ? serializedBytes() : 0;
         int pageSize = space.pages.pageSize();
         long result = bytes < pageSize ? 1 : 1 + (long) (bytes / (pageSize * fillPercent));
         if (!leaf) {
@@ -218,18 +285,21 @@ final class PageNode {
 
     /** The child to descend to when searching for the key. */
     int searchChild(byte[] key, int keyLength) {
+        if (!isListed) {
+            return BranchPage.search(space.pages.map(), offset, key, keyLength);
+        }
         int index = search(key, keyLength);
         return index >= 0 ? index : Math.max(0, -index - 2);
     }
 
     int compareKey(int index, byte[] key, int keyLength) {
-        long place = places[index];
+        long place = keyPlace(index);
         return Bytes.compare(
                 space.segment(place), NodeSpace.offset(place), keySize(index), key, keyLength);
     }
 
     private int compareKey(int index, long place, int keySize) {
-        long own = places[index];
+        long own = keyPlace(index);
         return Bytes.compare(
                 space.segment(own),
                 NodeSpace.offset(own),
@@ -278,83 +348,62 @@ final class PageNode {
     PageNode readChild(int index) {
         PageNode child = nodes[index];
         if (child == null) {
-            long childPage = children[index];
+            long childPage = child(index);
             child = read(space, childPage, space.pages.locate(childPage), this);
             nodes[index] = child;
         }
         return child;
     }
 
-    void putLeaf(
-            int index, boolean replace, long place, int keySize, int valueSize, boolean bucket) {
-        Check.that(leaf, "a value in a branch");
-        if (replace) {
-            dataBytes -= keySize(index) + (long) valueSize(index);
-        } else {
-            openGap(index, 1);
-        }
-        places[index] = place;
-        sizes[index] = pack(bucket, keySize, valueSize);
-        dataBytes += (long) keySize + valueSize;
-    }
-
-    /** Replaces the element at an index with a child's first key and page. */
-    void setChild(int index, long place, int keySize, long child) {
-        Check.that(!leaf, "a child in a leaf");
-        dataBytes -= keySize(index);
-        places[index] = place;
-        sizes[index] = pack(false, keySize, 0);
-        children[index] = child;
-        nodes[index] = null;
-        dataBytes += keySize;
-    }
-
-    /** Adds an empty leaf as the last child. The caller must put this key into it. */
-    PageNode addLeaf(long keyPlace, int keySize) {
-        PageNode child = empty(space, true);
-        child.parent = this;
-        child.nameInParent = keyPlace;
-        child.nameInParentSize = keySize;
-        int index = count;
-        openGap(index, 1);
-        setChild(index, keyPlace, keySize, 0);
-        nodes[index] = child;
-        return child;
-    }
-
-    /** Inserts room for elements that the caller sets next. */
-    void openGap(int index, int width) {
-        ensureCapacity(count + width);
+    /** Inserts the element at a place. In a branch, its child is not loaded. */
+    void insert(int index, long element) {
+        listElements();
+        ensureCapacity(count + 1);
         int tail = count - index;
-        System.arraycopy(places, index, places, index + width, tail);
-        System.arraycopy(sizes, index, sizes, index + width, tail);
-        if (!leaf) {
-            System.arraycopy(children, index, children, index + width, tail);
-            System.arraycopy(nodes, index, nodes, index + width, tail);
+        if (tail > 0) {
+            System.arraycopy(elements, index, elements, index + 1, tail);
+            if (!leaf) {
+                System.arraycopy(nodes, index, nodes, index + 1, tail);
+            }
         }
-        Arrays.fill(sizes, index, index + width, 0); // setChild subtracts the old size
-        count += width;
+        count++;
+        set(index, element);
+    }
+
+    /** Like {@link #insert}, in place of another element. */
+    void replace(int index, long element) {
+        listElements();
+        dataBytes -= dataBytes(index);
+        set(index, element);
+    }
+
+    private void set(int index, long element) {
+        elements[index] = element;
+        long bytes = dataBytes(index);
+        dataBytes += bytes;
+        if (leaf) {
+            hasNewLargeValue |= isLargeSize(bytes);
+        } else {
+            nodes[index] = null;
+        }
     }
 
     private void ensureCapacity(int needed) {
-        if (needed > places.length) {
-            int capacity = Math.max(needed, places.length * 2);
-            places = Arrays.copyOf(places, capacity);
-            sizes = Arrays.copyOf(sizes, capacity);
+        if (needed > elements.length) {
+            int capacity = Math.max(needed, elements.length * 2);
+            elements = Arrays.copyOf(elements, capacity);
             if (!leaf) {
-                children = Arrays.copyOf(children, capacity);
                 nodes = Arrays.copyOf(nodes, capacity);
             }
         }
     }
 
     void remove(int index) {
-        dataBytes -= keySize(index) + (long) valueSize(index);
+        listElements();
+        dataBytes -= dataBytes(index);
         int tail = count - index - 1;
-        System.arraycopy(places, index + 1, places, index, tail);
-        System.arraycopy(sizes, index + 1, sizes, index, tail);
+        System.arraycopy(elements, index + 1, elements, index, tail);
         if (!leaf) {
-            System.arraycopy(children, index + 1, children, index, tail);
             System.arraycopy(nodes, index + 1, nodes, index, tail);
             nodes[count - 1] = null;
         }
@@ -364,11 +413,11 @@ final class PageNode {
     /** Appends all elements of the right sibling, and adopts its children. */
     void takeOver(PageNode right) {
         Check.that(leaf == right.leaf, "a leaf and a branch are siblings");
+        listElements();
+        right.listElements();
         ensureCapacity(count + right.count);
-        System.arraycopy(right.places, 0, places, count, right.count);
-        System.arraycopy(right.sizes, 0, sizes, count, right.count);
+        System.arraycopy(right.elements, 0, elements, count, right.count);
         if (!leaf) {
-            System.arraycopy(right.children, 0, children, count, right.count);
             System.arraycopy(right.nodes, 0, nodes, count, right.count);
             adopt(count, count + right.count);
         }
@@ -378,11 +427,11 @@ final class PageNode {
 
     /** Replaces this node's content with that of its only child. */
     void becomeOnlyChild(PageNode child) {
+        child.listElements();
+        isListed = true;
         leaf = child.leaf;
         count = child.count;
-        places = child.places;
-        sizes = child.sizes;
-        children = child.children;
+        elements = child.elements;
         nodes = child.nodes;
         dataBytes = child.dataBytes;
         if (!leaf) {
@@ -399,38 +448,65 @@ final class PageNode {
         }
     }
 
-    /** Writes the elements {@code [from, to)} as one page. */
-    void write(MemorySegment target, long offset, int from, int to, long id, long overflow) {
+    /**
+     * Writes the elements {@code [from, to)} as one page.
+     *
+     * @return number of bytes written
+     */
+    long write(MemorySegment target, long start, int from, int to, long id, long overflow) {
+        listElements();
         int width = to - from;
         PageHeader.write(
-                target, offset, id, leaf ? PageHeader.LEAF : PageHeader.BRANCH, width, overflow);
-        long data = offset + PageHeader.SIZE + (long) LeafPage.ELEMENT_SIZE * width;
+                target, start, id, leaf ? PageHeader.LEAF : PageHeader.BRANCH, width, overflow);
+        long data = LeafPage.element(start, width);
+        for (int i = from; i < to; ) {
+            long place = elements[i];
+            long element = LeafPage.element(start, i - from);
+            int end = ByteArena.contains(place) ? i + 1 : endOfStretch(i, to);
+            if (leaf && space.isInSource(place)) {
+                data = space.copyFromSource(place, target, element, data);
+            } else {
+                MemorySegment source = space.segment(place);
+                long at = NodeSpace.offset(place);
+                data = Elements.copy(leaf, source, at, end - i, target, element, data);
+            }
+            space.counters.copies++;
+            i = end;
+        }
+        pointToMovedChildren(target, start, from, to);
+        return data - start;
+    }
+
+    /** Whether the node's first key is still the one under which its parent lists it. */
+    boolean hasItsFirstKey() {
+        return count > 0 && keyPlace(0) == nameInParent;
+    }
+
+    /** Whether {@link #copy} may write the node: it is unchanged, and no rule would split it. */
+    boolean isCopyable() {
+        return !isListed
+                && pages == 1
+                && count > 0
+                && keyPlace(count - 1) + dataBytes(count - 1) < offset + space.pages.pageSize();
+    }
+
+    /** Writes the node as a copy of its committed page. */
+    void copy(MemorySegment target, long start, long id) {
+        MemorySegment.copy(space.pages.map(), offset, target, start, space.pages.pageSize());
+        PageHeader.setId(target, start, id);
+        pointToMovedChildren(target, start, 0, count);
+        space.counters.copies++;
+    }
+
+    private void pointToMovedChildren(MemorySegment target, long start, int from, int to) {
+        if (leaf) {
+            return;
+        }
         for (int i = from; i < to; i++) {
-            long element = LeafPage.element(offset, i - from);
-            int keySize = keySize(i);
-            long place = places[i];
-            long length = keySize;
-            if (leaf) {
-                int valueSize = valueSize(i);
-                length += valueSize;
-                LeafPage.writeElement(
-                        target,
-                        element,
-                        isBucket(i) ? LeafPage.BUCKET_FLAG : 0,
-                        (int) (data - element),
-                        keySize,
-                        valueSize);
-            } else {
-                BranchPage.writeElement(
-                        target, element, (int) (data - element), keySize, children[i]);
+            PageNode child = nodes[i];
+            if (child != null && child.movedTo != 0) {
+                Elements.setChild(target, BranchPage.element(start, i - from), child.movedTo);
             }
-            if (isInSource(i)) {
-                space.copyReferred(place, keySize, target, data);
-            } else {
-                MemorySegment.copy(
-                        space.segment(place), NodeSpace.offset(place), target, data, length);
-            }
-            data += length;
         }
     }
 

@@ -29,8 +29,10 @@ final class Rebalance {
         if (nodes.isEmpty()) {
             return;
         }
-        nodes.sort(PageNode::compareNames);
         Rebalance rebalance = new Rebalance(tree, sink);
+        // Most nodes are large enough, and sorting them would read all their pages again.
+        nodes.removeIf(rebalance::settleIfLargeEnough);
+        nodes.sort(PageNode::compareNames);
         for (PageNode node : nodes) {
             if (!node.dropped) {
                 rebalance.visit(node);
@@ -38,16 +40,25 @@ final class Rebalance {
         }
     }
 
-    private void visit(PageNode node) {
-        if (!node.unbalanced) {
-            return;
+    private boolean settleIfLargeEnough(PageNode node) {
+        int keysMin = node.isLeaf() ? 1 : 2;
+        if (node.serializedBytes() <= thresholdBytes || node.count() <= keysMin) {
+            return false;
         }
+        settle(node);
+        return true;
+    }
+
+    private static void settle(PageNode node) {
         node.unbalanced = false;
         node.space.counters.rebalances++;
-        int keysMin = node.isLeaf() ? 1 : 2;
-        if (node.serializedBytes() > thresholdBytes && node.count() > keysMin) {
+    }
+
+    private void visit(PageNode node) {
+        if (!node.unbalanced || settleIfLargeEnough(node)) {
             return;
         }
+        settle(node);
         PageNode parent = node.parent;
         if (parent == null) {
             collapseRoot(node);

@@ -2,6 +2,7 @@ package dev.plinth.pagestore.tree;
 
 import dev.plinth.pagestore.format.BucketHeader;
 import dev.plinth.pagestore.format.PageHeader;
+import dev.plinth.walio.io.Check;
 import java.lang.foreign.MemorySegment;
 import java.util.Map;
 
@@ -24,7 +25,7 @@ final class Spill {
         this.tree = tree;
         this.space = space;
         this.sink = sink;
-        this.split = new Split(tree.pages.pageSize(), tree.fillPercent());
+        this.split = new Split(tree);
     }
 
     static void run(BucketTree tree, PageSink sink) {
@@ -85,29 +86,37 @@ final class Spill {
     }
 
     private long spillRoot(PageNode root) {
+        boolean isGrowingEnd = tree.hasGrownAtEnd();
         PageNode top = root;
         while (true) {
-            spillChildren(top);
-            int[] ends = split.pieces(top);
+            spillChildren(top, isGrowingEnd);
+            if (top.isCopyable()) {
+                return copy(top);
+            }
+            int[] ends = split.pieces(top, 0, isGrowingEnd);
+            release(top);
             if (ends.length == 1) {
-                release(top);
                 return write(top, 0, top.count());
             }
             PageNode newRoot = PageNode.empty(space, false);
-            newRoot.openGap(0, ends.length);
-            writePieces(top, ends, newRoot, 0);
+            int from = 0;
+            for (int to : ends) {
+                newRoot.insert(newRoot.count(), elementFor(top, from, write(top, from, to)));
+                from = to;
+            }
+            space.counters.splits += ends.length - 1;
             top = newRoot;
         }
     }
 
-    private void spillChildren(PageNode node) {
+    private void spillChildren(PageNode node, boolean isGrowingEnd) {
         if (node.isLeaf()) {
             return;
         }
         for (int i = 0; i < node.count(); i++) {
             PageNode child = node.childNode(i);
             if (child != null) {
-                i += spillInto(node, i, child) - 1;
+                i = spillInto(node, i, child, isGrowingEnd && i == node.count() - 1);
             }
         }
     }
@@ -115,35 +124,48 @@ final class Spill {
     /**
      * Writes a child and lists its pieces in the parent.
      *
-     * @return number of pieces
+     * @return the index of the last piece in the parent
      */
-    private int spillInto(PageNode parent, int index, PageNode child) {
-        spillChildren(child);
-        int[] ends = split.pieces(child);
-        if (ends.length > 1) {
-            parent.openGap(index + 1, ends.length - 1);
+    private int spillInto(PageNode parent, int index, PageNode child, boolean isGrowingEnd) {
+        spillChildren(child, isGrowingEnd);
+        if (child.isCopyable()) {
+            child.movedTo = copy(child);
+            return index;
         }
-        writePieces(child, ends, parent, index);
-        return ends.length;
-    }
-
-    private void writePieces(PageNode node, int[] ends, PageNode parent, int index) {
-        release(node);
-        if (ends.length > 1) {
-            space.counters.splits += ends.length - 1;
+        int from = split.keptElements(child, isGrowingEnd);
+        if (from == 0) {
+            release(child);
         }
-        int from = 0;
-        for (int piece = 0; piece < ends.length; piece++) {
-            int to = ends[piece];
-            long page = write(node, from, to);
-            // An empty node has no first key.
-            parent.setChild(
-                    index + piece,
-                    from < node.count() ? node.keyPlace(from) : 0,
-                    from < node.count() ? node.keySize(from) : 0,
-                    page);
+        int last = index;
+        for (int to : split.pieces(child, from, isGrowingEnd)) {
+            long page = write(child, from, to);
+            if (from > 0) {
+                parent.insert(++last, elementFor(child, from, page));
+            } else if (child.hasItsFirstKey()) {
+                child.movedTo = page;
+            } else {
+                parent.replace(index, elementFor(child, from, page));
+            }
             from = to;
         }
+        space.counters.splits += last - index;
+        return last;
+    }
+
+    /** The branch element for a piece that begins with the node's element {@code from}. */
+    private long elementFor(PageNode node, int from, long page) {
+        // An empty node has no first key.
+        return node.count() == 0
+                ? space.branchElement(0, 0, page)
+                : space.branchElement(node.keyPlace(from), node.keySize(from), page);
+    }
+
+    private long copy(PageNode node) {
+        release(node);
+        long page = sink.allocate(1);
+        node.copy(sink.buffer(), sink.bufferOffset(), page);
+        space.counters.spills++;
+        return page;
     }
 
     private void release(PageNode node) {
@@ -154,7 +176,7 @@ final class Spill {
     }
 
     private long write(PageNode node, int from, int to) {
-        long bytes = split.serializedBytes(node, from, to);
+        long bytes = node.serializedBytes(from, to);
         if (to - from >= PageHeader.COUNT_MAX) {
             throw new IllegalStateException("inode overflow: " + (to - from));
         }
@@ -163,7 +185,8 @@ final class Spill {
         long page = sink.allocate(runLength);
         MemorySegment buffer = sink.buffer();
         long offset = sink.bufferOffset();
-        node.write(buffer, offset, from, to, page, runLength - 1);
+        long written = node.write(buffer, offset, from, to, page, runLength - 1);
+        Check.that(written == bytes, "a page has %d bytes instead of %d", written, bytes);
         buffer.asSlice(offset + bytes, runLength * pageSize - bytes).fill((byte) 0);
         space.counters.spills++;
         return page;

@@ -4,10 +4,20 @@ import dev.plinth.pagestore.format.PageHeader;
 import java.util.Arrays;
 
 /**
- * Divides a node into pages by bbolt's rule. As long as the rest has more than four elements and at
- * least a page of bytes, split before the element that would exceed the fill level. Leave at least
- * two elements on the left and three on the right. The final rest becomes one run, with several
- * pages if its values are large.
+ * Divides a node into pieces, each of which becomes a run of pages.
+ *
+ * <p>The basic rule is bbolt's. As long as the rest has more than four elements and at least a page
+ * of bytes, split before the element that would exceed the fill level. Leave at least two elements
+ * on the left and three on the right.
+ *
+ * <p>Two more rules apply, unless the file must equal bbolt's or the caller has set a fill level:
+ *
+ * <ul>
+ *   <li>If the tree has grown at its end, the last node of each level is divided into full pages,
+ *       because ascending keys never return to them.
+ *   <li>Elsewhere, a leaf that has received a value of many pages keeps only one such value in each
+ *       piece. Otherwise, every put would copy up to three of its neighbours.
+ * </ul>
  */
 final class Split {
     private static final double FILL_PERCENT_MIN = 0.1;
@@ -16,56 +26,92 @@ final class Split {
 
     private final int pageSize;
     private final long thresholdBytes;
+    private final boolean followsBbolt;
+    private final boolean adapts;
 
-    Split(int pageSize, double fillPercent) {
-        this.pageSize = pageSize;
-        double fill = Math.clamp(fillPercent, FILL_PERCENT_MIN, FILL_PERCENT_MAX);
+    Split(BucketTree tree) {
+        this.pageSize = tree.pageSize();
+        double fill = Math.clamp(tree.fillPercent(), FILL_PERCENT_MIN, FILL_PERCENT_MAX);
         this.thresholdBytes = (long) (pageSize * fill);
+        this.followsBbolt = tree.space().followsBbolt;
+        this.adapts = !followsBbolt && !tree.hasFillPercent();
     }
 
-    /** The ends (exclusive) of the pieces, in order. The last one is the node's element count. */
-    int[] pieces(PageNode node) {
+    /**
+     * How many elements at the start of a leaf stay in their committed page: all that it has, or
+     * none. They stay if they are unchanged and so large that a copy would save no space.
+     *
+     * @param isGrowingEnd whether the node is the last of its level, in a tree that has grown there
+     */
+    int keptElements(PageNode node, boolean isGrowingEnd) {
+        if (followsBbolt || node.pages < 2 || !node.isLeaf()) {
+            return 0;
+        }
+        int old = node.unchangedPageElements();
+        if (old == 0 || old == node.count()) {
+            return 0;
+        }
+        boolean isKept =
+                isGrowingEnd
+                        ? old >= KEYS_MIN && node.pages > old
+                        : separatesLargeValues(node) && node.isLarge(old - 1) && node.isLarge(old);
+        return isKept ? old : 0;
+    }
+
+    private boolean separatesLargeValues(PageNode node) {
+        return adapts && node.hasNewLargeValue();
+    }
+
+    /**
+     * The ends (exclusive) of the pieces from element {@code start} on, in order. The last one is
+     * the node's element count.
+     */
+    int[] pieces(PageNode node, int start, boolean isGrowingEnd) {
         int count = node.count();
+        long threshold = adapts && isGrowingEnd ? pageSize : thresholdBytes;
         int[] ends = new int[1];
         int pieces = 0;
-        int from = 0;
-        long rest = node.serializedBytes();
-        while (count - from > 2 * KEYS_MIN && rest >= pageSize) {
-            int to = from;
-            long bytes = PageHeader.SIZE;
-            for (int i = from; i < count - KEYS_MIN; i++) {
-                to = i;
-                long element = node.elementBytes(i);
-                if (i - from >= KEYS_MIN && bytes + element > thresholdBytes) {
-                    break;
-                }
-                bytes += element;
+        int from = start;
+        long rest = node.serializedBytes(from, count);
+        while (rest >= pageSize) {
+            int to = count - from > 2 * KEYS_MIN ? endByFill(node, from, threshold) : count;
+            if (!isGrowingEnd && separatesLargeValues(node)) {
+                to = secondLargeValue(node, from, to);
             }
-            // The last element examined stays on the right, even if the loop ended without finding
-            // a split.
-            rest -= serializedBytes(node, from, to) - PageHeader.SIZE;
+            if (to == count) {
+                break;
+            }
+            rest -= node.serializedBytes(from, to) - PageHeader.SIZE;
             if (pieces + 1 == ends.length) {
                 ends = Arrays.copyOf(ends, ends.length * 2);
             }
             ends[pieces++] = to;
             from = to;
         }
-        if (pieces == ends.length) {
-            ends = Arrays.copyOf(ends, pieces + 1);
-        }
         ends[pieces++] = count;
         return pieces == ends.length ? ends : Arrays.copyOf(ends, pieces);
     }
 
-    /** Size of the elements {@code [from, to)} as one page. */
-    long serializedBytes(PageNode node, int from, int to) {
-        if (from == 0 && to == node.count()) {
-            return node.serializedBytes();
-        }
+    private static int endByFill(PageNode node, int from, long threshold) {
+        int last = node.count() - KEYS_MIN - 1;
         long bytes = PageHeader.SIZE;
-        for (int i = from; i < to; i++) {
+        for (int i = from; i < last; i++) {
             bytes += node.elementBytes(i);
+            if (i - from >= KEYS_MIN && bytes > threshold) {
+                return i;
+            }
         }
-        return bytes;
+        return last;
+    }
+
+    /** The index of the second large element in {@code [from, to)}, or {@code to}. */
+    private static int secondLargeValue(PageNode node, int from, int to) {
+        int large = 0;
+        for (int i = from; i < to; i++) {
+            if (node.isLarge(i) && ++large == 2) {
+                return i;
+            }
+        }
+        return to;
     }
 }

@@ -2,7 +2,7 @@ package dev.plinth.pagestore.tree;
 
 /**
  * Counts what a transaction does to its trees. Owned by the transaction; the commit adds the times.
- * {@code TransactionStats} explains each number.
+ * {@code TransactionStats} explains the numbers that it reports.
  */
 public final class TreeCounters {
     public long pageCount;
@@ -18,6 +18,12 @@ public final class TreeCounters {
     public long writeNanos;
     public long syncNanos;
 
+    /** How often a put or delete has searched from the root. */
+    public long descents;
+
+    /** How many stretches of elements the commit has copied into pages. */
+    public long copies;
+
     public void add(TreeCounters other) {
         pageCount += other.pageCount;
         pageBytes += other.pageBytes;
@@ -31,5 +37,7 @@ public final class TreeCounters {
         writes += other.writes;
         writeNanos += other.writeNanos;
         syncNanos += other.syncNanos;
+        descents += other.descents;
+        copies += other.copies;
     }
 }

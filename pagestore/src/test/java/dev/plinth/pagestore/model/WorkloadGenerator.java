@@ -14,6 +14,9 @@ public final class WorkloadGenerator {
     private final int valueMax;
     private final boolean readers;
 
+    /** How many keys were added after all others. */
+    private int appended;
+
     /**
      * Creates a generator.
      *
@@ -66,7 +69,7 @@ public final class WorkloadGenerator {
      * pages.
      */
     private void run(List<Step.Change> changes, List<String> path) {
-        switch (random.nextInt(16)) {
+        switch (random.nextInt(18)) {
             case 0 -> changes.add(new Step.CreateBucket(path, name()));
             case 1 -> {
                 if (random.nextInt(3) == 0) {
@@ -78,7 +81,7 @@ public final class WorkloadGenerator {
             case 4 -> changes.add(new Step.SetFill(path, random.nextDouble(0.1, 1.0)));
             case 5 -> changes.add(new Step.DeleteWithCursor(path, key(), random.nextInt(keySpace)));
             case 6, 7, 8 -> {
-                int start = random.nextInt(keySpace);
+                int start = random.nextInt(keySpace + appended);
                 for (int i = random.nextInt(1 + keySpace / 2); i >= 0; i--) {
                     changes.add(new Step.Delete(path, key(start + i)));
                 }
@@ -87,6 +90,18 @@ public final class WorkloadGenerator {
                 int start = random.nextInt(keySpace);
                 for (int i = 0; i < random.nextInt(1, 40); i++) {
                     changes.add(put(path, key(start + i)));
+                }
+            }
+            case 11 -> {
+                for (int i = random.nextInt(20); i >= 0; i--) {
+                    changes.add(put(path, key(keySpace + appended++)));
+                }
+            }
+            case 12 -> {
+                // Neighbours of up to twelve small pages, some of which get leaves of their own.
+                int start = random.nextInt(keySpace + appended);
+                for (int i = random.nextInt(3); i >= 0; i--) {
+                    changes.add(new Step.Put(path, key(start + i), random.nextInt(6, 12) << 10, i));
                 }
             }
             default -> changes.add(put(path, key()));

@@ -4,6 +4,7 @@ import dev.plinth.pagestore.Compaction;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Durability;
+import dev.plinth.pagestore.options.FreelistKind;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
@@ -47,7 +48,11 @@ final class CompactCommand extends BoltCommand {
         Path from = source();
         Path to = path(flags().text("output"));
         requireOtherFile(to); // Otherwise, this would wait for its own lock.
-        Options options = Options.defaults().withLockWait(context().lockWait());
+        // The result must be the file that bbolt's command writes.
+        Options options =
+                Options.defaults()
+                        .withFreelist(FreelistKind.ARRAY)
+                        .withLockWait(context().lockWait());
         Options targetOptions =
                 flags().isOn("no-sync") ? options.withDurability(Durability.NEVER) : options;
         try (Database source = Database.open(disk(), from, options.withReadOnly(true));

@@ -1,6 +1,7 @@
 package dev.plinth.tools.bolt;
 
 import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.options.FreelistKind;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.pagestore.surgery.Surgery;
 import dev.plinth.tools.cli.Command;
@@ -39,7 +40,11 @@ final class FreelistRebuildCommand extends SurgeryCommand {
      * list.
      */
     private void reopen() {
-        Options options = Options.defaults().withLockWait(context().lockWait());
+        // The result must be the file that bbolt's command writes.
+        Options options =
+                Options.defaults()
+                        .withFreelist(FreelistKind.ARRAY)
+                        .withLockWait(context().lockWait());
         Database.open(disk(), target(), options).close();
     }
 }

@@ -1,0 +1,86 @@
+package dev.plinth.pagestore.tree;
+
+import dev.plinth.pagestore.format.BranchPage;
+import dev.plinth.pagestore.format.Bytes;
+import dev.plinth.pagestore.format.LeafPage;
+import java.lang.foreign.MemorySegment;
+
+/**
+ * Reads and moves the elements of {@link LeafPage} and {@link BranchPage} as two longs. A commit
+ * does this for every element of every changed page, and each access to a segment has its checks.
+ */
+final class Elements {
+    /** The size of an element, which is the same in leaves and branches. */
+    static final int SIZE = LeafPage.ELEMENT_SIZE;
+
+    private static final long LOW_HALF = 0xFFFF_FFFFL;
+
+    private Elements() {}
+
+    /** The size of an element's key and value together. */
+    static long dataBytes(boolean leaf, MemorySegment segment, long element) {
+        return leaf
+                ? sumOfHalves(segment.get(Bytes.LONG, element + Long.BYTES))
+                : BranchPage.keySize(segment, element);
+    }
+
+    private static long sumOfHalves(long sizes) {
+        return (sizes & LOW_HALF) + (sizes >>> 32);
+    }
+
+    static long keyOffset(boolean leaf, MemorySegment segment, long element) {
+        return leaf ? LeafPage.keyOffset(segment, element) : BranchPage.keyOffset(segment, element);
+    }
+
+    static int keySize(boolean leaf, MemorySegment segment, long element) {
+        return leaf ? LeafPage.keySize(segment, element) : BranchPage.keySize(segment, element);
+    }
+
+    /** Makes a branch element point to another page. */
+    static void setChild(MemorySegment segment, long element, long child) {
+        segment.set(Bytes.LONG, element + Long.BYTES, child);
+    }
+
+    /**
+     * Copies adjacent elements to another page, and their keys and values to {@code data}. These
+     * take a single copy if they follow each other in the source, as in every page that bbolt or we
+     * have written.
+     *
+     * @return where the copied data ends in the target
+     */
+    static long copy(
+            boolean leaf,
+            MemorySegment source,
+            long from,
+            int count,
+            MemorySegment target,
+            long to,
+            long data) {
+        long start = keyOffset(leaf, source, from);
+        long end = start;
+        long shift = data - start;
+        for (int i = 0; i < count; i++) {
+            long element = from + (long) i * SIZE;
+            long copy = to + (long) i * SIZE;
+            long first = source.get(Bytes.LONG, element);
+            long second = source.get(Bytes.LONG, element + Long.BYTES);
+            long key = element + (leaf ? first >>> 32 : first & LOW_HALF);
+            if (key != end) {
+                MemorySegment.copy(source, start, target, start + shift, end - start);
+                shift += end - key;
+                start = key;
+            }
+            long position = key + shift - copy;
+            target.set(
+                    Bytes.LONG,
+                    copy,
+                    leaf
+                            ? position << 32 | (first & LeafPage.BUCKET_FLAG)
+                            : (first & ~LOW_HALF) | position);
+            target.set(Bytes.LONG, copy + Long.BYTES, second);
+            end = key + (leaf ? sumOfHalves(second) : first >>> 32);
+        }
+        MemorySegment.copy(source, start, target, start + shift, end - start);
+        return end + shift;
+    }
+}
