@@ -9,6 +9,7 @@ import dev.plinth.pagestore.file.CommitBuffer;
 import dev.plinth.pagestore.file.MetaMarks;
 import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.file.SavedSums;
+import dev.plinth.pagestore.file.WritableMapping;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.freelist.ArrayFreelist;
 import dev.plinth.pagestore.freelist.BitmapFreelist;
@@ -37,6 +38,7 @@ final class CommitWriter {
     private final boolean savesSums;
     private final ByteArena arena = new ByteArena();
     private final CommitBuffer commitBuffer;
+    private final WritableMapping writable;
     private final TreeCounters totals = new TreeCounters();
     private volatile boolean shrinking;
     private volatile @Nullable Freelist freelist;
@@ -50,6 +52,7 @@ final class CommitWriter {
         this.pageFile = pageFile;
         this.metaPage = metaPage;
         this.commitBuffer = new CommitBuffer(pageFile.pageSize());
+        this.writable = new WritableMapping(pageFile, options.durability());
     }
 
     void loadFreelist(CommittedState state) {
@@ -77,6 +80,10 @@ final class CommitWriter {
     /** Decides where a commit of about so many pages builds them, and where they go. */
     void prepare(long pages, long highWaterMark) {
         freelist().prepare(pages, sparePagesMax(highWaterMark));
+        MemorySegment file = writable.forCommit(pages, highWaterMark);
+        if (file != null) {
+            commitBuffer.buildIn(file);
+        }
     }
 
     /**
@@ -193,5 +200,6 @@ final class CommitWriter {
     void close() {
         arena.close();
         commitBuffer.close();
+        writable.close();
     }
 }

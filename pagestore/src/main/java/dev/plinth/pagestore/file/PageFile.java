@@ -26,8 +26,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * An open, locked page file and its mapping. All writes use positioned write calls, never the
- * mapping, so that a full disk causes an error code and not a signal.
+ * An open, locked page file and its mapping. Writes use positioned write calls, so that a full disk
+ * causes an error code and not a signal. {@link WritableMapping} is the only exception.
  *
  * <p>The mapping never moves while readers use it. It covers more than the file, so new pages
  * appear in it as the file grows. When the file outgrows it, we create a larger mapping and keep

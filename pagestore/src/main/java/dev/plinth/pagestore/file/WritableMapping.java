@@ -1,0 +1,74 @@
+package dev.plinth.pagestore.file;
+
+import dev.plinth.pagestore.options.Durability;
+import dev.plinth.walio.io.Mapping;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A second mapping of the file, in which a large commit without a sync builds the pages that it
+ * reuses. Scattered pages otherwise take a copy and a system call each, which is most of the time
+ * of a load in random order. Readers never get this mapping. Owned by the writer.
+ *
+ * <p>It only pays for {@link Durability#NEVER}, because the kernel protects a page again when it
+ * writes it to the device, and the fault that follows costs as much as the call.
+ */
+public final class WritableMapping implements AutoCloseable {
+    /** A smaller commit gains too little to be worth a mapping. */
+    private static final long PAGES_MIN = 256;
+
+    /**
+     * A commit must change one page in so many. The kernel may treat all pages of a folio as dirty
+     * after a write to one of them, which only does no harm if they soon are.
+     */
+    private static final long FILE_PAGES_PER_CHANGED_PAGE = 64;
+
+    private final PageFile pageFile;
+    private boolean isPossible;
+    private @Nullable Mapping mapping;
+
+    public WritableMapping(PageFile pageFile, Durability durability) {
+        this.pageFile = pageFile;
+        this.isPossible = durability == Durability.NEVER;
+    }
+
+    /**
+     * The pages of a state, for a commit that will write about {@code pages}. Null if the commit
+     * should use write calls.
+     */
+    public @Nullable MemorySegment forCommit(long pages, long highWaterMark) {
+        boolean isLarge = pages >= Math.max(PAGES_MIN, highWaterMark / FILE_PAGES_PER_CHANGED_PAGE);
+        // A page and its checksum must change together.
+        if (!isPossible
+                || !isLarge
+                || !pageFile.sums().isEmpty()
+                || pageFile.cache().isTooSmall()) {
+            return null;
+        }
+        long bytes = highWaterMark * pageFile.pageSize();
+        if (mapping == null || mapping.segment().byteSize() < bytes) {
+            close();
+            mapping = mapOrNull(2 * bytes);
+            isPossible = mapping != null;
+        }
+        return mapping == null ? null : mapping.segment().asSlice(0, bytes);
+    }
+
+    private @Nullable Mapping mapOrNull(long bytes) {
+        try {
+            return pageFile.file().mapForOverwriting(bytes);
+        } catch (IOException _) {
+            // Write calls do the same work, on any file system and without address space.
+            return null;
+        }
+    }
+
+    @Override
+    public void close() {
+        if (mapping != null) {
+            mapping.close();
+            mapping = null;
+        }
+    }
+}
