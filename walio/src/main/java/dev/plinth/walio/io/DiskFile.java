@@ -113,6 +113,14 @@ public interface DiskFile extends AutoCloseable {
      */
     boolean tryLock(LockKind kind) throws IOException;
 
+    /**
+     * Whether this process has a {@code flock} on the file, through any descriptor. False if that
+     * cannot be known. This looks at all of the process's descriptors, so call it rarely.
+     */
+    default boolean isFlockedByThisProcess() throws IOException {
+        return false;
+    }
+
     /** Waits for a lock. */
     void lock(LockKind kind) throws IOException;
 

@@ -6,6 +6,8 @@ import static java.lang.foreign.ValueLayout.JAVA_SHORT;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -315,6 +317,28 @@ final class LinuxFile implements DiskFile {
     public void lock(LockKind kind) throws IOException {
         while (setLock(kind, true) < 0) {
             LinuxDisk.failUnlessInterrupted("lock", path);
+        }
+    }
+
+    @Override
+    public boolean isFlockedByThisProcess() throws IOException {
+        FileStatus own = status();
+        Disk disk = new LinuxDisk();
+        try {
+            return disk.list(Path.of("/proc/self/fd")).stream()
+                    .anyMatch(number -> hasFlock(disk, number, own));
+        } catch (IOException _) {
+            return false; // a sandbox may lack /proc
+        }
+    }
+
+    private static boolean hasFlock(Disk disk, String number, FileStatus file) {
+        try {
+            Path info = Path.of("/proc/self/fdinfo", number);
+            return Files.readString(info, StandardCharsets.ISO_8859_1).contains(" FLOCK ")
+                    && disk.status(Path.of("/proc/self/fd", number)).isSameFile(file);
+        } catch (IOException _) {
+            return false; // the descriptor was closed meanwhile
         }
     }
 
