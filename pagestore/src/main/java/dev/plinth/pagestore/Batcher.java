@@ -66,6 +66,8 @@ public final class Batcher {
             database.update(change);
             return;
         }
+        // Otherwise this call could wait for a batch that waits for this thread.
+        database.requireOutsideUpdate();
         Call call = new Call(change, new CompletableFuture<>());
         Batch batch;
         boolean first;

@@ -211,6 +211,7 @@ final class Checkpoints {
             long syncNanos = database.commits().nanos() - start;
             // The reader slot that protected this state during the checkpoint now protects it as
             // the durable one.
+            readers.disown(captured.slot());
             durable = new DurableState(target, metaTxid, captured.slot());
             readers.release(last.slot);
             done = true;

@@ -14,7 +14,8 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
-import java.util.concurrent.Semaphore;
+import dev.plinth.pagestore.file.WriterLock;
+import dev.plinth.pagestore.options.LockWait;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -47,10 +48,7 @@ public final class Database implements AutoCloseable {
     private final PageFile pageFile;
     private final boolean savesChecksums;
     private final ReaderRegistry readers = new ReaderRegistry();
-
-    /** Fair, so that a loop that shrinks the file cannot lock out other writers. */
-    private final Semaphore writer = new Semaphore(1, true);
-
+    private final WriterLock writer;
     private final Arena metaArena = Arena.ofShared();
     private final CommitWriter commits;
     private final Checkpoints checkpoints;
@@ -67,6 +65,7 @@ public final class Database implements AutoCloseable {
         this.savesChecksums = savesChecksums;
         this.options = options;
         this.pageFile = pageFile;
+        this.writer = new WriterLock(pageFile.path(), options.lockWait().clock());
         this.commits = new CommitWriter(pageFile, options, metaPage(), savesChecksums);
         this.checkpoints = new Checkpoints(this, readers, metaPage());
         if (!options.readOnly()) {
@@ -88,6 +87,7 @@ public final class Database implements AutoCloseable {
      * first compares all pages with them.
      *
      * @throws DatabaseException.Invalid and its siblings if the file is not a page file
+     * @throws IllegalStateException if this process keeps the file open; see {@link LockWait}
      */
     public static Database open(Disk disk, Path path, Options options) {
         return DatabaseOpening.open(disk, path, options, false);
@@ -187,12 +187,17 @@ public final class Database implements AutoCloseable {
         readers.release(slot);
     }
 
-    /** Begins writing. Waits for the open write transaction, if there is one. */
+    /**
+     * Begins writing. Waits for the open write transaction, if there is one.
+     *
+     * @throws IllegalStateException inside {@link #update}, or if this thread has begun the open
+     *     transaction and it does not end within {@link LockWait#SELF_WAIT_NANOS}
+     */
     public WriteTransaction beginWrite() {
         if (options.readOnly()) {
             throw new DatabaseException.ReadOnly();
         }
-        writer.acquireUninterruptibly();
+        writer.acquire();
         try {
             if (!open) {
                 throw new DatabaseException.NotOpen();
@@ -215,9 +220,14 @@ public final class Database implements AutoCloseable {
         }
     }
 
-    /** Runs a function in a write transaction. Commits when it returns, rolls back if it throws. */
+    /**
+     * Runs a function in a write transaction. Commits when it returns, rolls back if it throws.
+     *
+     * @throws IllegalStateException inside another update of this database
+     */
     public void update(Consumer<WriteTransaction> change) {
         try (WriteTransaction transaction = beginWrite()) {
+            writer.pin();
             transaction.manage();
             try {
                 change.accept(transaction);
@@ -226,6 +236,10 @@ public final class Database implements AutoCloseable {
             }
             transaction.commit();
         }
+    }
+
+    void requireOutsideUpdate() {
+        writer.requireNotPinned();
     }
 
     /**
@@ -282,7 +296,7 @@ public final class Database implements AutoCloseable {
      */
     boolean truncate(long cutBytesMax) {
         boolean cut;
-        writer.acquireUninterruptibly();
+        writer.acquire();
         try {
             requireSound();
             cut = checkpoints.truncate(cutBytesMax);
@@ -511,10 +525,29 @@ public final class Database implements AutoCloseable {
      * Waits for the write transaction and all read transactions, makes the last state durable
      * unless an earlier write failed, and closes the file. If that last checkpoint fails, the file
      * is closed nevertheless. Closing twice does nothing.
+     *
+     * @throws IllegalStateException inside {@link #update}, or if a transaction that this thread has
+     *     begun does not end within {@link LockWait#SELF_WAIT_NANOS}. The database stays open
      */
     @Override
     public void close() {
-        writer.acquireUninterruptibly();
+        requireOutsideUpdate();
+        if (open && !readers.awaitOwn(options.lockWait().clock())) {
+            throw new IllegalStateException(
+                    path()
+                            + ": this thread has begun a read transaction that is still open;"
+                            + " close it before the database, or call closeAfterReaders if"
+                            + " another thread will close it");
+        }
+        closeAfterReaders();
+    }
+
+    /**
+     * Like {@link #close}, but waits without a time limit for the read transactions that this
+     * thread has begun. For a program that passes them to other threads.
+     */
+    public void closeAfterReaders() {
+        writer.acquire();
         try {
             if (!open) {
                 return;

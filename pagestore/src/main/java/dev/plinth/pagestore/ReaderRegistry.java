@@ -1,6 +1,9 @@
 package dev.plinth.pagestore;
 
+import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.walio.io.Check;
+import dev.plinth.walio.io.Clock;
+import java.util.function.BooleanSupplier;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.Arrays;
@@ -37,6 +40,9 @@ final class ReaderRegistry {
 
     /** The long after a slot counts the transactions that have begun in it. */
     private static final int STARTS = 1;
+
+    /** The next long is the id of the thread that has begun the slot's transaction, or 0. */
+    private static final int BEGUN_BY = 2;
 
     private static final long FREE = -1;
 
@@ -90,16 +96,50 @@ final class ReaderRegistry {
         SLOT.setVolatile(chunks[slot / SLOTS_PER_CHUNK], slot % SLOTS_PER_CHUNK * STRIDE, txid);
     }
 
-    /** Counts a transaction. Only the thread that has claimed the slot may call this. */
+    /** Records a transaction. Only the thread that has claimed the slot may call this. */
     void begin(int slot) {
         long[] chunk = chunks[slot / SLOTS_PER_CHUNK];
         int index = slot % SLOTS_PER_CHUNK * STRIDE;
         SLOT.setOpaque(chunk, index + STARTS, chunk[index + STARTS] + 1);
+        SLOT.setOpaque(chunk, index + BEGUN_BY, Thread.currentThread().threadId());
+    }
+
+    /** Makes a claimed slot belong to no thread. */
+    void disown(int slot) {
+        long[] chunk = chunks[slot / SLOTS_PER_CHUNK];
+        SLOT.setOpaque(chunk, slot % SLOTS_PER_CHUNK * STRIDE + BEGUN_BY, 0L);
     }
 
     /** Frees a slot. If the writer sees that late, it only reuses some pages later. */
     void release(int slot) {
+        disown(slot);
         SLOT.setRelease(chunks[slot / SLOTS_PER_CHUNK], slot % SLOTS_PER_CHUNK * STRIDE, FREE);
+    }
+
+    /**
+     * Waits for the transactions that this thread has begun, which other threads may be using.
+     *
+     * @return false if one is still open after {@link LockWait#SELF_WAIT_NANOS}
+     */
+    boolean awaitOwn(Clock clock) {
+        if (!hasOwn()) {
+            return true;
+        }
+        long start = clock.monotonicNanos();
+        awaitUntil(() -> !hasOwn() || clock.monotonicNanos() - start >= LockWait.SELF_WAIT_NANOS);
+        return !hasOwn();
+    }
+
+    private boolean hasOwn() {
+        long thread = Thread.currentThread().threadId();
+        for (long[] chunk : chunks) {
+            for (int index = 0; index < chunk.length; index += STRIDE) {
+                if ((long) SLOT.getOpaque(chunk, index + BEGUN_BY) == thread) {
+                    return true;
+                }
+            }
+        }
+        return false;
     }
 
     /** How many transactions have begun. */
@@ -159,13 +199,15 @@ final class ReaderRegistry {
         return snapshots().length;
     }
 
-    /**
-     * Waits until no slot is taken. The caller must make sure that all readers end. This polls,
-     * because waking it would cost each reader a memory fence.
-     */
+    /** Waits until no slot is taken. The caller must make sure that all readers end. */
     void awaitNone() {
+        awaitUntil(() -> count() == 0);
+    }
+
+    /** Polls, because waking this thread would cost each reader a memory fence. */
+    private void awaitUntil(BooleanSupplier isDone) {
         boolean interrupted = false;
-        while (count() > 0) {
+        while (!isDone.getAsBoolean()) {
             LockSupport.parkNanos(this, POLL_NANOS);
             interrupted |= Thread.interrupted();
         }

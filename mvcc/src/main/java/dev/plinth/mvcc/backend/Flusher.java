@@ -219,7 +219,8 @@ final class Flusher {
                         generations.close();
                         backend.revisions().closeFiles();
                         isClosed = true;
-                        database.close();
+                        // Another thread may still be sending a copy that this one has begun.
+                        database.closeAfterReaders();
                     }
                 }
             } finally {

@@ -152,12 +152,19 @@ public final class PageFile implements AutoCloseable {
         try {
             long start = wait.clock().monotonicNanos();
             boolean noticed = false;
+            boolean isSilent =
+                    wait.timeoutNanos() == 0 && wait.noticeAfterNanos() == Long.MAX_VALUE;
+            long nextSelfCheck = LockWait.SELF_WAIT_NANOS;
             while (!file.tryLock(kind)) {
                 long elapsed = wait.clock().monotonicNanos() - start;
                 // Give up now if the next attempt would come too late.
                 if (wait.timeoutNanos() != 0
                         && elapsed > wait.timeoutNanos() - LockWait.RETRY_NANOS) {
                     throw new DatabaseException.LockTimeout(path);
+                }
+                if (isSilent && elapsed >= nextSelfCheck) {
+                    requireOtherHolder(file, path);
+                    nextSelfCheck = elapsed + LockWait.SELF_WAIT_NANOS;
                 }
                 if (!noticed && elapsed >= wait.noticeAfterNanos()) {
                     noticed = true;
@@ -169,6 +176,15 @@ public final class PageFile implements AutoCloseable {
         } catch (Throwable e) {
             file.close();
             throw e;
+        }
+    }
+
+    private static void requireOtherHolder(DiskFile file, Path path) throws IOException {
+        if (file.isFlockedByThisProcess()) {
+            throw new IllegalStateException(
+                    path
+                            + " is already open in this process; share that Database between"
+                            + " threads, close it first, or set a lock timeout to wait longer");
         }
     }
 

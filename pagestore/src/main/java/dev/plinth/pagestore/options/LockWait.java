@@ -6,6 +6,9 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * How to wait for a file that another process has locked.
  *
+ * <p>If the lock belongs to this process, the file was probably opened twice by mistake. So a wait
+ * that has neither a timeout nor a notice then fails after {@link #SELF_WAIT_NANOS}.
+ *
  * @param timeoutNanos give up after this time; 0 waits forever
  * @param noticeAfterNanos run {@code notice} once after this time
  * @param notice tells the operator what we are waiting for
@@ -17,6 +20,13 @@ public record LockWait(
     /** Time between two attempts. */
     public static final long RETRY_NANOS = 50_000_000L;
 
+    /**
+     * How long a caller waits for a file that its own process has opened, or for a transaction that
+     * its own thread has begun. Another thread may be about to close those, so it does not fail at
+     * once.
+     */
+    public static final long SELF_WAIT_NANOS = 10_000_000_000L;
+
     /** Sleeps. */
     @FunctionalInterface
     public interface Pause {
@@ -24,7 +34,7 @@ public record LockWait(
         void nanos(long nanos);
     }
 
-    /** Waits forever, without a notice. */
+    /** Waits forever for another process, without a notice. */
     public static LockWait forever(Clock clock) {
         return new LockWait(0, Long.MAX_VALUE, () -> {}, clock, LockSupport::parkNanos);
     }

@@ -1,0 +1,104 @@
+package dev.plinth.pagestore.file;
+
+import dev.plinth.pagestore.options.LockWait;
+import dev.plinth.walio.io.Clock;
+import java.nio.file.Path;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The right to write a page file. Any thread may release it, because a write transaction may change
+ * threads. A thread that waits for itself gets an exception.
+ */
+public final class WriterLock {
+    /** Fair, so that a loop that shrinks the file cannot lock out other writers. */
+    private final Semaphore permit = new Semaphore(1, true);
+
+    private final Path path;
+    private final Clock clock;
+
+    /** The thread that has acquired the lock. It may have passed its transaction on. */
+    private volatile @Nullable Thread acquirer;
+
+    /** Whether only {@link #acquirer} can release the lock. Only that thread reads this. */
+    private boolean isPinned;
+
+    public WriterLock(Path path, Clock clock) {
+        this.path = path;
+        this.clock = clock;
+    }
+
+    /**
+     * Waits for the lock. An interrupt does not end the wait.
+     *
+     * @throws IllegalStateException if this thread has pinned the lock, or has acquired it and
+     *     nobody releases it within {@link LockWait#SELF_WAIT_NANOS}
+     */
+    public void acquire() {
+        requireNotPinned();
+        if (!isMine() || !acquireFromSelf()) {
+            permit.acquireUninterruptibly();
+        }
+        acquirer = Thread.currentThread();
+    }
+
+    /** Returns false if the lock has gone to another thread. */
+    private boolean acquireFromSelf() {
+        long start = clock.monotonicNanos();
+        boolean interrupted = false;
+        try {
+            while (isMine()) {
+                if (clock.monotonicNanos() - start >= LockWait.SELF_WAIT_NANOS) {
+                    throw new IllegalStateException(
+                            path
+                                    + ": this thread has begun a write transaction that is still"
+                                    + " open; commit or close it first");
+                }
+                try {
+                    if (permit.tryAcquire(LockWait.RETRY_NANOS, TimeUnit.NANOSECONDS)) {
+                        return true;
+                    }
+                } catch (InterruptedException _) {
+                    interrupted = true;
+                }
+            }
+            return false;
+        } finally {
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    /** Takes the lock if it is free. The caller must release it without acquiring it again. */
+    public boolean tryAcquire() {
+        return permit.tryAcquire();
+    }
+
+    /** Declares that only this thread, which has acquired the lock, will release it. */
+    public void pin() {
+        isPinned = true;
+    }
+
+    /** Throws if a wait for the lock could never end. */
+    public void requireNotPinned() {
+        if (isMine() && isPinned) {
+            throw new IllegalStateException(
+                    path
+                            + ": this thread is inside update, so it cannot begin another write or"
+                            + " close the database; use the transaction that update has passed"
+                            + " in, or its onCommit");
+        }
+    }
+
+    public void release() {
+        isPinned = false;
+        acquirer = null;
+        permit.release();
+    }
+
+    private boolean isMine() {
+        return Thread.currentThread().equals(acquirer);
+    }
+}
