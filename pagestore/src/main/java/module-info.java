@@ -14,4 +14,5 @@ module dev.plinth.pagestore {
     exports dev.plinth.pagestore.map;
     exports dev.plinth.pagestore.options;
     exports dev.plinth.pagestore.surgery;
+    exports dev.plinth.pagestore.typed;
 }

@@ -234,6 +234,16 @@ public final class Bucket {
         tree.put(scratch, keyLength, value, false);
     }
 
+    /** Inserts a value unless its key has one. Returns whether it has inserted it. */
+    public boolean putIfAbsent(byte[] key, byte[] value) {
+        writer();
+        if (get(key, new ByteView())) {
+            return false;
+        }
+        put(key, value);
+        return true;
+    }
+
     private void checkPut(int keyLength, long valueSize) {
         writer();
         if (keyLength == 0) {

@@ -49,6 +49,17 @@ public final class Cursor {
         return cursor.seek(key, key.length);
     }
 
+    /** Moves to the last element whose key is equal to or less than the given one. */
+    public boolean seekFloor(byte[] key) {
+        if (!seek(key)) {
+            return cursor.last();
+        }
+        int order =
+                Bytes.compare(
+                        cursor.segment(), cursor.keyOffset(), cursor.keySize(), key, key.length);
+        return order == 0 || cursor.previous();
+    }
+
     /**
      * Like {@link #seek(byte[])}, but passes over damaged pages, so that a scan can continue after
      * one. Only in a read transaction.

@@ -3,22 +3,24 @@ package dev.plinth.pagestore;
 import dev.plinth.pagestore.error.DamagedPage;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.PageFile;
+import dev.plinth.pagestore.file.WriterLock;
 import dev.plinth.pagestore.format.FreelistPage;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.options.Durability;
+import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.pagestore.tree.TreeCounters;
 import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SideFile;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
-import dev.plinth.pagestore.file.WriterLock;
-import dev.plinth.pagestore.options.LockWait;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,6 +81,19 @@ public final class Database implements AutoCloseable {
 
     private MemorySegment metaPage() {
         return metaArena.allocate(pageFile.pageSize(), 4096);
+    }
+
+    /** Like {@link #open(Disk, Path, Options)}, on the machine's disk with the default options. */
+    public static Database open(Path path) {
+        return open(path, options -> options);
+    }
+
+    /**
+     * Like {@link #open(Path)}, with changes to the default options, for example {@code options ->
+     * options.withReadOnly(true)}.
+     */
+    public static Database open(Path path, UnaryOperator<Options> changes) {
+        return open(new LinuxDisk(), path, changes.apply(Options.defaults()));
     }
 
     /**
@@ -226,15 +241,25 @@ public final class Database implements AutoCloseable {
      * @throws IllegalStateException inside another update of this database
      */
     public void update(Consumer<WriteTransaction> change) {
+        updateAndGet(transaction -> {
+            change.accept(transaction);
+            return transaction;
+        });
+    }
+
+    /** Like {@link #update}, and returns the function's result once the commit has succeeded. */
+    public <T extends @Nullable Object> T updateAndGet(Function<WriteTransaction, T> change) {
         try (WriteTransaction transaction = beginWrite()) {
             writer.pin();
             transaction.manage();
+            T result;
             try {
-                change.accept(transaction);
+                result = change.apply(transaction);
             } finally {
                 transaction.unmanage();
             }
             transaction.commit();
+            return result;
         }
     }
 
@@ -526,8 +551,8 @@ public final class Database implements AutoCloseable {
      * unless an earlier write failed, and closes the file. If that last checkpoint fails, the file
      * is closed nevertheless. Closing twice does nothing.
      *
-     * @throws IllegalStateException inside {@link #update}, or if a transaction that this thread has
-     *     begun does not end within {@link LockWait#SELF_WAIT_NANOS}. The database stays open
+     * @throws IllegalStateException inside {@link #update}, or if a transaction that this thread
+     *     has begun does not end within {@link LockWait#SELF_WAIT_NANOS}. The database stays open
      */
     @Override
     public void close() {

@@ -1,7 +1,9 @@
 package dev.plinth.pagestore;
 
 /**
- * The name in release 0.1.0.
+ * The name in release 0.1.0. A wildcard import of this package selects this class, so either import
+ * the new one by name, or use {@link Database#open(java.nio.file.Path,
+ * java.util.function.UnaryOperator)}, which needs no import.
  *
  * @deprecated use {@link dev.plinth.pagestore.options.Options}
  */

@@ -3,11 +3,11 @@ package dev.plinth.pagestore;
 import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.walio.io.Check;
 import dev.plinth.walio.io.Clock;
-import java.util.function.BooleanSupplier;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.Arrays;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 

@@ -7,7 +7,7 @@
  * dev.plinth.pagestore.ReadTransaction} sees a single version as long as it is open. A {@link
  * dev.plinth.pagestore.WriteTransaction} sees its own changes, and makes them visible to others all
  * at once. Both give access to {@link dev.plinth.pagestore.Bucket} and {@link
- * dev.plinth.pagestore.Cursor}.
+ * dev.plinth.pagestore.Cursor}. The package {@code typed} adds maps, iterators and streams.
  */
 @NullMarked
 package dev.plinth.pagestore;

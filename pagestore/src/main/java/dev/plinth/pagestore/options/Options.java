@@ -2,6 +2,8 @@ package dev.plinth.pagestore.options;
 
 import dev.plinth.walio.io.AddressSpace;
 import dev.plinth.walio.io.SystemClock;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
@@ -142,6 +144,16 @@ public record Options(
         return with(draft -> draft.durability = value);
     }
 
+    /** Sets {@link Durability#AT_CHECKPOINT}. */
+    public Options withSyncAtCheckpoints() {
+        return withDurability(Durability.AT_CHECKPOINT);
+    }
+
+    /** Sets {@link Durability#NEVER}. */
+    public Options withoutSync() {
+        return withDurability(Durability.NEVER);
+    }
+
     public Options withMaxSizeBytes(long value) {
         return with(draft -> draft.maxSizeBytes = value);
     }
@@ -172,6 +184,18 @@ public record Options(
 
     public Options withLockWait(LockWait value) {
         return with(draft -> draft.lockWait = value);
+    }
+
+    /** Gives up waiting for the file's lock after this time. With zero, it tries only once. */
+    public Options withLockTimeout(Duration timeout) {
+        long nanos = Math.max(1, TimeUnit.NANOSECONDS.convert(timeout));
+        return withLockWait(
+                new LockWait(
+                        nanos,
+                        lockWait.noticeAfterNanos(),
+                        lockWait.notice(),
+                        lockWait.clock(),
+                        lockWait.pause()));
     }
 
     private Options with(Consumer<Draft> change) {

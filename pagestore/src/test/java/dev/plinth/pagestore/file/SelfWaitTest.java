@@ -77,13 +77,12 @@ class SelfWaitTest {
     /** Runs an action on another thread as soon as this one waits. */
     private static CompletableFuture<Void> onceWaiting(Runnable action) {
         Thread waiter = Thread.currentThread();
-        return CompletableFuture.runAsync(
-                () -> {
-                    while (waiter.getState() != Thread.State.TIMED_WAITING) {
-                        Thread.onSpinWait();
-                    }
-                    action.run();
-                });
+        return CompletableFuture.runAsync(() -> {
+            while (waiter.getState() != Thread.State.TIMED_WAITING) {
+                Thread.onSpinWait();
+            }
+            action.run();
+        });
     }
 
     @Test
@@ -110,7 +109,8 @@ class SelfWaitTest {
     @Test
     void openWaitsForAnotherProcessWithoutALimit() throws IOException, InterruptedException {
         open().close();
-        Process holder = new ProcessBuilder("flock", folder.resolve("db").toString(), "cat").start();
+        Process holder =
+                new ProcessBuilder("flock", folder.resolve("db").toString(), "cat").start();
         try (Database _ = open("other", LockWait.forever(clock))) {
             holder.getOutputStream().write('x');
             holder.getOutputStream().flush();

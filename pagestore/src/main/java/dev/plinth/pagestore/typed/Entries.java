@@ -1,0 +1,183 @@
+package dev.plinth.pagestore.typed;
+
+import dev.plinth.pagestore.Cursor;
+import java.util.Arrays;
+import java.util.Iterator;
+import java.util.Map;
+import java.util.NoSuchElementException;
+import java.util.Spliterator;
+import java.util.Spliterators;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A range of a {@link BucketMap}'s entries, in one direction. Immutable: each bound returns a
+ * narrower range. Bounds refer to the order of the keys, whatever the direction.
+ *
+ * <p>Iterators and streams read the bucket as they advance, so use them before the transaction
+ * ends. They need not be closed. A write transaction may change the bucket meanwhile; they then
+ * continue after the last entry that they have read.
+ *
+ * @param <K> the type of the keys
+ * @param <V> the type of the values
+ */
+public final class Entries<K, V> implements Iterable<Map.Entry<K, V>> {
+    private final BucketMap<K, V> map;
+
+    /** The least key of the range. */
+    private final byte[] start;
+
+    /** The least key above the range, or null if there is no upper bound. */
+    private final byte @Nullable [] end;
+
+    private final boolean isReversed;
+
+    Entries(BucketMap<K, V> map, byte[] start, byte @Nullable [] end, boolean isReversed) {
+        this.map = map;
+        this.start = start;
+        this.end = end;
+        this.isReversed = isReversed;
+    }
+
+    /** The entries with this key or a greater one. */
+    public Entries<K, V> from(K key) {
+        return startingAt(encode(key));
+    }
+
+    /** The entries with a greater key. */
+    public Entries<K, V> after(K key) {
+        return startingAt(successor(encode(key)));
+    }
+
+    /** The entries with a lesser key. */
+    public Entries<K, V> before(K key) {
+        return endingAt(encode(key));
+    }
+
+    /** The entries with this key or a lesser one. */
+    public Entries<K, V> through(K key) {
+        return endingAt(successor(encode(key)));
+    }
+
+    /** The entries whose key's bytes begin with those of the prefix. */
+    public Entries<K, V> withPrefix(K prefix) {
+        byte[] bytes = encode(prefix);
+        int length = bytes.length;
+        while (length > 0 && bytes[length - 1] == (byte) 0xFF) {
+            length--;
+        }
+        if (length == 0) {
+            return startingAt(bytes);
+        }
+        byte[] above = Arrays.copyOf(bytes, length);
+        above[length - 1]++;
+        return startingAt(bytes).endingAt(above);
+    }
+
+    /** The same entries in the opposite direction. */
+    public Entries<K, V> reversed() {
+        return new Entries<>(map, start, end, !isReversed);
+    }
+
+    /** The first entry in this direction, or null if the range is empty. */
+    public Map.@Nullable Entry<K, V> first() {
+        Iterator<Map.Entry<K, V>> entries = iterator();
+        return entries.hasNext() ? entries.next() : null;
+    }
+
+    /** An iterator for one thread. In a write transaction, it can remove entries. */
+    @Override
+    public Iterator<Map.Entry<K, V>> iterator() {
+        return new EntryIterator();
+    }
+
+    @Override
+    public Spliterator<Map.Entry<K, V>> spliterator() {
+        return Spliterators.spliteratorUnknownSize(
+                iterator(), Spliterator.ORDERED | Spliterator.NONNULL);
+    }
+
+    /** A sequential stream. */
+    public Stream<Map.Entry<K, V>> stream() {
+        return StreamSupport.stream(spliterator(), false);
+    }
+
+    /** Returns a copy, because the bytes may be an array that the caller reuses. */
+    private byte[] encode(K key) {
+        return map.keys.encode(key).clone();
+    }
+
+    private static byte[] successor(byte[] key) {
+        return Arrays.copyOf(key, key.length + 1);
+    }
+
+    private Entries<K, V> startingAt(byte[] key) {
+        return Arrays.compareUnsigned(key, start) > 0
+                ? new Entries<>(map, key, end, isReversed)
+                : this;
+    }
+
+    private Entries<K, V> endingAt(byte[] key) {
+        return isBelowEnd(key) ? new Entries<>(map, start, key, isReversed) : this;
+    }
+
+    private boolean isBelowEnd(byte[] key) {
+        return end == null || Arrays.compareUnsigned(key, end) < 0;
+    }
+
+    private final class EntryIterator implements Iterator<Map.Entry<K, V>> {
+        private final Cursor cursor = map.bucket.cursor();
+        private boolean hasStarted;
+        private boolean hasEnded;
+
+        /** The key and the value that {@link #hasNext} has read ahead. */
+        private Map.@Nullable Entry<byte[], byte[]> ahead;
+
+        private byte @Nullable [] removable;
+
+        @Override
+        public boolean hasNext() {
+            while (ahead == null && !hasEnded) {
+                byte[] key = step() ? cursor.keyBytes() : null;
+                if (key == null || Arrays.compareUnsigned(key, start) < 0 || !isBelowEnd(key)) {
+                    hasEnded = true;
+                } else if (!cursor.isBucket()) {
+                    ahead = Map.entry(key, cursor.valueBytes());
+                }
+            }
+            return ahead != null;
+        }
+
+        private boolean step() {
+            if (hasStarted) {
+                return isReversed ? cursor.previous() : cursor.next();
+            }
+            hasStarted = true;
+            if (!isReversed) {
+                return cursor.seek(start);
+            }
+            return (end != null && cursor.seek(end)) ? cursor.previous() : cursor.last();
+        }
+
+        @Override
+        public Map.Entry<K, V> next() {
+            Map.Entry<byte[], byte[]> entry = hasNext() ? ahead : null;
+            if (entry == null) {
+                throw new NoSuchElementException();
+            }
+            ahead = null;
+            removable = entry.getKey();
+            return Map.entry(map.keys.decode(entry.getKey()), map.values.decode(entry.getValue()));
+        }
+
+        @Override
+        public void remove() {
+            if (removable == null) {
+                throw new IllegalStateException("call next before each remove");
+            }
+            map.bucket.delete(removable);
+            removable = null;
+        }
+    }
+}
