@@ -25,11 +25,6 @@
     </dependency>
     <!-- Other databases, with which StoreComparison compares the page store. -->
     <dependency>
-      <groupId>org.lmdbjava</groupId>
-      <artifactId>lmdbjava</artifactId>
-      <version>0.9.3</version>
-    </dependency>
-    <dependency>
       <groupId>com.h2database</groupId>
       <artifactId>h2-mvstore</artifactId>
       <version>2.5.252</version>

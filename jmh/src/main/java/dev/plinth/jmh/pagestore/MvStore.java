@@ -1,69 +1,113 @@
 package dev.plinth.jmh.pagestore;
 
 import java.nio.file.Path;
-import java.util.function.LongSupplier;
+import java.util.Objects;
 import org.h2.mvstore.Cursor;
 import org.h2.mvstore.MVMap;
 import org.h2.mvstore.MVStore;
+import org.h2.mvstore.type.ByteArrayDataType;
 
-/** H2's MVStore. */
+/** H2's MVStore. A read transaction is a version that the store must keep. */
 final class MvStore implements Store {
+    static final String DESCRIPTION =
+            "H2's store, with a cache that holds all records on the heap. It reuses free space at"
+                    + " once, and its gets copy nothing";
+
+    private static final int CACHE_MEGABYTES = 1024;
+
     private final MVStore store;
     private final MVMap<byte[], byte[]> map;
-    private boolean durable = true;
+    private final boolean isDurable;
 
-    MvStore(Path directory) {
+    MvStore(Path directory, boolean isDurable) {
+        this.isDurable = isDurable;
         this.store =
                 new MVStore.Builder()
                         .fileName(directory.resolve("mvstore").toString())
                         .autoCommitDisabled()
-                        .cacheSize(256)
+                        .autoCommitBufferSize(0)
+                        .cacheSize(CACHE_MEGABYTES)
                         .open();
-        this.map = store.openMap("bench");
+        store.setRetentionTime(0);
+        this.map =
+                store.openMap(
+                        "bench",
+                        new MVMap.Builder<byte[], byte[]>()
+                                .keyType(ByteArrayDataType.INSTANCE)
+                                .valueType(ByteArrayDataType.INSTANCE));
     }
 
     @Override
-    public void put(int count, double unusedFill, LongSupplier keys, byte[] value) {
-        for (int i = 0; i < count; i++) {
-            byte[] key = new byte[SampleData.KEY_BYTES];
-            SampleData.key(keys.getAsLong(), key);
-            map.put(key, value.clone());
+    public void put(Records records, long from, long to) {
+        for (long i = from; i < to; i++) {
+            map.put(records.key(i).clone(), records.value().clone()); // The map keeps the arrays.
         }
+        commit();
+    }
+
+    @Override
+    public void delete(Records records, long from, long to) {
+        for (long i = from; i < to; i++) {
+            map.remove(records.key(i));
+        }
+        commit();
+    }
+
+    private void commit() {
         store.commit();
-        if (durable) {
+        if (isDurable) {
             store.sync();
         }
     }
 
     @Override
-    public void durable(boolean value) {
-        durable = value;
-        store.sync();
+    public long getTogether(Records records, long from, long to) {
+        MVStore.TxCounter version = store.registerVersionUsage();
+        try {
+            return getEach(records, from, to);
+        } finally {
+            store.deregisterVersionUsage(version);
+        }
     }
 
+    /** A single get is atomic by itself. */
     @Override
-    public long gets(int count) {
-        byte[] key = new byte[SampleData.KEY_BYTES];
+    public long getEach(Records records, long from, long to) {
         long sum = 0;
-        for (int i = 0; i < count; i++) {
-            SampleData.key(SampleData.randomKey(i), key);
-            byte[] value = map.get(key);
-            sum += value == null ? 0 : value.length;
+        for (long i = from; i < to; i++) {
+            byte[] value = Objects.requireNonNull(map.get(records.key(i)));
+            sum += Records.digest(value, value.length);
         }
         return sum;
     }
 
+    /** Its values stay valid, so a caller needs no copy. */
+    @Override
+    public long copyEach(Records records, long from, long to) {
+        return getEach(records, from, to);
+    }
+
     @Override
     public long scan() {
-        long count = 0;
-        long sum = 0;
+        long checksum = 0;
         Cursor<byte[], byte[]> cursor = map.cursor(null);
         while (cursor.hasNext()) {
-            cursor.next();
-            sum += cursor.getValue().length;
-            count++;
+            long number = Records.numberOf(cursor.next());
+            byte[] value = cursor.getValue();
+            checksum = Records.chain(checksum, number, Records.digest(value, value.length));
         }
-        return Store.requireRead(count, sum);
+        return checksum;
+    }
+
+    @Override
+    public Runnable beginReader() {
+        MVStore.TxCounter version = store.registerVersionUsage();
+        return () -> store.deregisterVersionUsage(version);
+    }
+
+    @Override
+    public void settle() {
+        store.sync();
     }
 
     @Override

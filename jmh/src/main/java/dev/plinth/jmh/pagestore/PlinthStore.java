@@ -7,95 +7,129 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.LinuxDisk;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Objects;
-import java.util.function.LongSupplier;
 
-/** Plinth's store for a member's database file. */
+/** Plinth's page store. */
 final class PlinthStore implements Store {
-    static final byte[] BUCKET = "bench".getBytes(StandardCharsets.US_ASCII);
+    static final String DESCRIPTION = "the page store with its default options";
 
-    private final Disk disk;
-    private final Path path;
-    private final Options options;
-    private Database database;
+    private static final byte[] BUCKET = "bench".getBytes(StandardCharsets.US_ASCII);
 
-    PlinthStore(Path directory, Options options) {
-        this(new LinuxDisk(), directory, options);
-    }
+    private final Database database;
 
-    PlinthStore(Disk disk, Path directory, Options options) {
-        this.disk = disk;
-        this.path = directory.resolve("plinth.db");
-        this.options = options;
-        this.database = Database.open(disk, path, options);
-    }
-
-    /** The options that match etcd's. */
-    static Options etcdLike() {
-        return Options.etcd().withPopulate(false);
-    }
-
-    Database database() {
-        return database;
+    PlinthStore(Path directory, boolean isDurable) {
+        Options options =
+                isDurable
+                        ? Options.defaults()
+                        : Options.defaults().withDurability(Durability.NEVER);
+        database = Database.open(new LinuxDisk(), directory.resolve("plinth.db"), options);
+        database.update(transaction -> transaction.createBucketIfMissing(BUCKET));
     }
 
     @Override
-    public void put(int count, double fill, LongSupplier keys, byte[] value) {
-        byte[] key = new byte[SampleData.KEY_BYTES];
+    public void put(Records records, long from, long to) {
         database.update(transaction -> {
-            Bucket bucket = transaction.createBucketIfMissing(BUCKET);
-            bucket.setFillPercent(fill);
-            for (int i = 0; i < count; i++) {
-                SampleData.key(keys.getAsLong(), key);
-                bucket.put(key, value);
+            Bucket bucket = Objects.requireNonNull(transaction.bucket(BUCKET));
+            for (long i = from; i < to; i++) {
+                bucket.put(records.key(i), records.value());
             }
         });
     }
 
     @Override
-    public void durable(boolean durable) {
-        // Otherwise the first durable commit would also wait for all earlier writes.
-        database.sync();
-        database.close();
-        Durability mode = durable ? Durability.EVERY_COMMIT : Durability.NEVER;
-        database = Database.open(disk, path, options.withDurability(mode));
+    public void delete(Records records, long from, long to) {
+        database.update(transaction -> {
+            Bucket bucket = Objects.requireNonNull(transaction.bucket(BUCKET));
+            for (long i = from; i < to; i++) {
+                bucket.delete(records.key(i));
+            }
+        });
     }
 
     @Override
-    public long gets(int count) {
-        byte[] key = new byte[SampleData.KEY_BYTES];
-        ByteView view = new ByteView();
+    public long getTogether(Records records, long from, long to) {
+        ByteView value = new ByteView();
         long sum = 0;
         try (ReadTransaction transaction = database.beginRead()) {
-            Bucket bucket = Objects.requireNonNull(transaction.bucket(BUCKET));
-            for (int i = 0; i < count; i++) {
-                SampleData.key(SampleData.randomKey(i), key);
-                if (bucket.get(key, view)) {
-                    sum += view.length();
-                }
+            Bucket bucket = bucket(transaction);
+            for (long i = from; i < to; i++) {
+                sum += get(bucket, records.key(i), value);
             }
         }
         return sum;
     }
 
     @Override
-    public long scan() {
-        long count = 0;
+    public long getEach(Records records, long from, long to) {
+        ByteView value = new ByteView();
         long sum = 0;
-        ByteView view = new ByteView();
-        try (ReadTransaction transaction = database.beginRead()) {
-            Cursor cursor = Objects.requireNonNull(transaction.bucket(BUCKET)).cursor();
-            for (boolean more = cursor.first(); more; more = cursor.next()) {
-                cursor.value(view);
-                sum += view.length();
-                count++;
+        for (long i = from; i < to; i++) {
+            try (ReadTransaction transaction = database.beginRead()) {
+                sum += get(bucket(transaction), records.key(i), value);
             }
         }
-        return Store.requireRead(count, sum);
+        return sum;
+    }
+
+    @Override
+    public long copyEach(Records records, long from, long to) {
+        long sum = 0;
+        for (long i = from; i < to; i++) {
+            byte[] key = records.key(i);
+            byte[] value =
+                    Objects.requireNonNull(
+                            database.view(transaction -> bucket(transaction).getBytes(key)));
+            sum += Records.digest(value, value.length);
+        }
+        return sum;
+    }
+
+    @Override
+    public long scan() {
+        ByteView key = new ByteView();
+        ByteView value = new ByteView();
+        long checksum = 0;
+        try (ReadTransaction transaction = database.beginRead()) {
+            Cursor cursor = bucket(transaction).cursor();
+            for (boolean more = cursor.first(); more; more = cursor.next()) {
+                cursor.key(key);
+                cursor.value(value);
+                checksum =
+                        Records.chain(
+                                checksum,
+                                key.getLongBigEndian(Records.NUMBER_OFFSET),
+                                digest(value));
+            }
+        }
+        return checksum;
+    }
+
+    private static Bucket bucket(ReadTransaction transaction) {
+        return Objects.requireNonNull(transaction.bucket(BUCKET));
+    }
+
+    private static long get(Bucket bucket, byte[] key, ByteView value) {
+        if (!bucket.get(key, value)) {
+            throw new IllegalStateException("record " + Records.numberOf(key) + " is missing");
+        }
+        return digest(value);
+    }
+
+    private static long digest(ByteView value) {
+        return value.getLongBigEndian(0) + value.length();
+    }
+
+    @Override
+    public Runnable beginReader() {
+        return database.beginRead()::close;
+    }
+
+    @Override
+    public void settle() {
+        database.sync();
     }
 
     @Override

@@ -37,7 +37,7 @@ public class ReadBenchmark {
     private static final int SCANNED = 1000;
 
     private Path home;
-    private PlinthStore store;
+    private SampleDatabase store;
     private ReadTransaction transaction;
     private Bucket bucket;
     private Cursor cursor;
@@ -48,11 +48,11 @@ public class ReadBenchmark {
     @Setup
     public void fill() throws IOException {
         home = BenchFolder.create("read");
-        store = new PlinthStore(home, PlinthStore.etcdLike());
+        store = new SampleDatabase(home);
         store.durable(false);
-        StoreComparison.fill(store, new byte[SampleData.VALUE_BYTES]);
+        store.fill(new byte[SampleData.VALUE_BYTES]);
         transaction = store.database().beginRead();
-        bucket = Objects.requireNonNull(transaction.root().bucket(PlinthStore.BUCKET));
+        bucket = Objects.requireNonNull(transaction.root().bucket(SampleDatabase.BUCKET));
         cursor = bucket.cursor();
     }
 
@@ -98,7 +98,7 @@ public class ReadBenchmark {
                 .view(reader ->
                         Objects.requireNonNull(
                                         Objects.requireNonNull(
-                                                        reader.root().bucket(PlinthStore.BUCKET))
+                                                        reader.root().bucket(SampleDatabase.BUCKET))
                                                 .get(key))
                                 .byteSize());
     }

@@ -4,7 +4,7 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
-/** Keys and sizes for all stores, the same as in the Go program that measures bbolt. */
+/** Keys and sizes for the benchmarks of the page store alone. */
 final class SampleData {
     static final int KEYS = 200_000;
     static final int VALUE_BYTES = 256;

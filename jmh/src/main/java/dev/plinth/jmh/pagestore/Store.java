@@ -1,41 +1,38 @@
 package dev.plinth.jmh.pagestore;
 
-import java.nio.file.Path;
-import java.util.function.LongSupplier;
-
-/** The operations that are measured on each key-value store. */
+/**
+ * The operations that are measured on each key-value store that runs in a JVM. They take the
+ * records from one position up to, and without, another one. Gets return the sum of the values'
+ * {@linkplain Records#digest digests}, and fail if a key is missing. Two threads may call {@link
+ * #getTogether} at once.
+ */
 interface Store extends AutoCloseable {
-    /** Opens a store in its own directory. */
-    @FunctionalInterface
-    interface Opener {
-        Store open(Path directory);
-    }
+    /** Puts records in one transaction. */
+    void put(Records records, long from, long to);
+
+    /** Deletes records in one transaction. */
+    void delete(Records records, long from, long to);
+
+    /** Gets records in one transaction, in the fastest way. */
+    long getTogether(Records records, long from, long to);
+
+    /** Gets each record in its own transaction, in the fastest way. */
+    long getEach(Records records, long from, long to);
+
+    /** Gets a copy of each record in its own transaction, as the store's manual shows it. */
+    long copyEach(Records records, long from, long to);
 
     /**
-     * Puts a value under the next {@code count} keys in one transaction.
-     *
-     * @param fill how full pages become when they are split, from 0 to 1, for stores that offer
-     *     this
+     * Reads all keys and values in order, and returns their {@linkplain Records#chain checksum}.
      */
-    void put(int count, double fill, LongSupplier keys, byte[] value);
-
-    /** Sets whether commits are durable from now on. */
-    void durable(boolean durable);
-
-    /** Gets the values of random keys and returns their total length. */
-    long gets(int count);
-
-    /** Reads all keys and returns their number. */
     long scan();
+
+    /** Begins a read transaction. The result ends it. */
+    Runnable beginReader();
+
+    /** Finishes all writing, so that the next measurement has the machine to itself. */
+    void settle();
 
     @Override
     void close();
-
-    /** Checks that a scan has really read the values. Returns the number of keys. */
-    static long requireRead(long count, long sum) {
-        if (sum == 0) {
-            throw new IllegalStateException("nothing read");
-        }
-        return count;
-    }
 }

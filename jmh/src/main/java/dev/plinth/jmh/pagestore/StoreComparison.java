@@ -1,272 +1,116 @@
 package dev.plinth.jmh.pagestore;
 
-import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the same workloads on all stores and prints the medians in operations per second, so higher
- * is better. Each round runs all stores in turn, so that changes in the machine's speed affect all
- * of them. The first rounds warm up the compiler and do not count.
- *
- * <pre>
- *   StoreComparison DIRECTORY [--rounds 5] [--warmup 2] [--bbolt PROGRAM] [--only plinth,lmdbjava,mvstore,rocksdb,floor]
- *                   [--workload PART-OF-NAME]
- * </pre>
- *
- * <p>{@code jmh/run} starts this. The row {@code floor} shows {@link SyncFloor}. {@code PROGRAM} is
- * built from {@code src/main/go/bboltbench} and runs the same workloads on bbolt.
+ * Compares the page store with other embedded stores, and prints the manual's table. {@code
+ * jmh/run} starts this, and {@code --help} describes it.
  */
 public final class StoreComparison {
-    /** Contenders for which the table shows our relative speed. */
-    private static final List<String> COMPARED = List.of("bbolt", "lmdbjava", "floor");
+    private static final String HELP =
+            """
+            Compares Plinth's page store with LMDB, bbolt, MVStore and RocksDB. Prints a table in Markdown, with
+            the medians of three rounds. The progress goes to standard error.
 
-    private final Path directory;
+            Usage: jmh/run pagestore.StoreComparison DIRECTORY [OPTION]...
 
-    /** Only workloads with this text in their names are run. */
-    private final String part;
+            DIRECTORY is on the disk to measure, and needs 4 GB. The stores get a new folder in it, which is
+            deleted at the end.
 
-    /** Rates by workload and store. */
-    private final Map<String, Map<String, List<Double>>> results = new LinkedHashMap<>();
+            Options:
+              --keys N         the number of records, from 10000 to 10000000 (default: 1000000)
+              --read-millis N  how long each store reads in each round of a case (default: 300)
+              --only NAME,...  measures only these: Plinth, LMDB, bbolt, MVStore, RocksDB
 
-    private StoreComparison(Path directory, String part) {
-        this.directory = directory;
-        this.part = part;
-    }
+            Keys have 24 bytes and values 100, and a transaction changes 1,000 records, unless a case says
+            otherwise. Only the durable commits are synced, in all stores. Every result is checked.
 
-    /** See the class comment. */
-    public static void main(String[] arguments) throws IOException, InterruptedException {
-        Path directory = Path.of(arguments[0]);
-        int rounds = 5;
-        int warmup = 2;
-        Path bbolt = null;
-        List<String> only = List.of();
-        String workload = "";
-        for (int i = 1; i + 1 < arguments.length; i += 2) {
-            switch (arguments[i]) {
-                case "--warmup" -> warmup = Integer.parseInt(arguments[i + 1]);
-                case "--rounds" -> rounds = Integer.parseInt(arguments[i + 1]);
-                case "--bbolt" -> bbolt = Path.of(arguments[i + 1]);
-                case "--workload" -> workload = arguments[i + 1];
-                case "--only" -> only = Arrays.asList(arguments[i + 1].split(","));
-                default -> throw new IllegalArgumentException(arguments[i]);
-            }
+            LMDB needs a C compiler and liblmdb-dev. bbolt needs Go and its own sources, which
+            ".ci/get-peers.sh .peers --bbolt" fetches; set PLINTH_PEERS if they are in another folder.
+            """;
+
+    private record Settings(Path directory, int keys, int readMillis, List<String> stores) {}
+
+    private StoreComparison() {}
+
+    /** Exits with 1 if a store fails or returns a wrong result, and with 2 for wrong arguments. */
+    public static void main(String[] arguments) {
+        if (List.of(arguments).contains("--help")) {
+            System.out.print(HELP);
+            return;
         }
-        StoreComparison comparison = new StoreComparison(directory, workload);
-        for (int round = -warmup; round < rounds; round++) {
-            if (round == 0) {
-                comparison.results.clear();
-            }
-            for (Map.Entry<String, Store.Opener> store : Stores.all().entrySet()) {
-                if (only.isEmpty() || only.contains(store.getKey())) {
-                    comparison.run(store.getKey(), store.getValue());
-                }
-            }
-            if (only.isEmpty() || only.contains("floor")) {
-                comparison.runFloor();
-            }
-            if (bbolt != null) {
-                comparison.runProgram("bbolt", bbolt);
-            }
-        }
-        comparison.print();
-    }
-
-    /** Durable puts: each batch waits for the device. */
-    private record Puts(String name, int commits, int batch, double fill, boolean random) {
-        static final List<Puts> ALL =
-                List.of(
-                        new Puts("put-sequential-1", 500, 1, 0.9, false),
-                        new Puts("put-sequential-100", 300, 100, 0.9, false),
-                        new Puts("put-sequential-10000", 20, 10_000, 0.9, false),
-                        new Puts("put-random-100", 300, 100, 0.5, true),
-                        new Puts("put-random-10000", 10, 10_000, 0.5, true));
-
-        long count() {
-            return (long) commits * batch;
-        }
-
-        /** Prepares a store for the measured puts and returns the next key. */
-        long prepare(Store store) {
-            long next = 0;
-            if (random) {
-                StoreComparison.fill(store, new byte[SampleData.VALUE_BYTES]);
-                next = SampleData.KEYS;
-            }
-            store.durable(true);
-            return next;
-        }
-
-        void run(Store store, long firstKey) {
-            byte[] value = new byte[SampleData.VALUE_BYTES];
-            value[0] = 1;
-            long[] next = {firstKey};
-            long[] i = {0};
-            for (int commit = 0; commit < commits; commit++) {
-                store.put(
-                        batch,
-                        fill,
-                        random ? () -> SampleData.randomKey(++i[0]) : () -> next[0]++,
-                        value);
-            }
+        try {
+            compare(parse(arguments));
+        } catch (IllegalArgumentException e) {
+            System.err.println(e.getMessage() + "; see --help");
+            System.exit(2);
+        } catch (IOException e) {
+            System.err.println(e.getMessage());
+            System.exit(1);
         }
     }
 
-    private void run(String name, Store.Opener opener) throws IOException {
-        for (Puts puts : Puts.ALL) {
-            if (puts.name.contains(part)) {
-                try (Store store = opener.open(emptyFolder())) {
-                    long key = puts.prepare(store);
-                    long start = System.nanoTime();
-                    puts.run(store, key);
-                    report(name, puts.name, puts.count(), start);
-                }
+    private static Settings parse(String[] arguments) {
+        if (arguments.length == 0 || !Files.isDirectory(Path.of(arguments[0]))) {
+            throw new IllegalArgumentException("the first argument must be an existing directory");
+        }
+        int keys = 1_000_000;
+        int readMillis = 300;
+        List<String> stores = Stores.ALL;
+        for (int i = 1; i < arguments.length; i += 2) {
+            String option = arguments[i];
+            String value = i + 1 < arguments.length ? arguments[i + 1] : "";
+            switch (option) {
+                case "--keys" -> keys = number(option, value, 10_000, 10_000_000);
+                case "--read-millis" -> readMillis = number(option, value, 1, 60_000);
+                case "--only" ->
+                        stores =
+                                Arrays.stream(value.split(",", -1))
+                                        .map(StoreComparison::store)
+                                        .distinct()
+                                        .toList();
+                default -> throw new IllegalArgumentException("unknown option " + option);
             }
         }
-        if (part.isEmpty() || "get-random scan open".contains(part)) {
-            reads(name, opener);
-        }
-        if (name.equals("plinth") && "fragmented-1".contains(part)) {
-            fragmented(name);
-        }
+        return new Settings(Path.of(arguments[0]), keys, readMillis, stores);
     }
 
-    /** Repeats only the writes and syncs of our store. */
-    private void runFloor() throws IOException {
-        for (Puts puts : Puts.ALL) {
-            if (puts.name.contains(part)) {
-                SyncFloor floor = new SyncFloor();
-                Path home = emptyFolder();
-                Path copy = home.resolve("copy.db");
-                try (PlinthStore store = floor.store(home, PlinthStore.etcdLike())) {
-                    long key = puts.prepare(store);
-                    floor.start(home, copy);
-                    puts.run(store, key);
-                }
-                long start = System.nanoTime();
-                floor.run(copy);
-                report("floor", puts.name, puts.count(), start);
+    private static int number(String option, String value, int least, int most) {
+        int number = value.matches("[0-9]{1,9}") ? Integer.parseInt(value) : -1;
+        if (number < least || number > most) {
+            throw new IllegalArgumentException(
+                    option + " needs a number from " + least + " to " + most);
+        }
+        return number;
+    }
+
+    private static String store(String name) {
+        return Stores.ALL.stream()
+                .filter(name::equalsIgnoreCase)
+                .findFirst()
+                .orElseThrow(
+                        () -> new IllegalArgumentException("--only: no store \"" + name + "\""));
+    }
+
+    private static void compare(Settings settings) throws IOException {
+        Path folder = Files.createTempDirectory(settings.directory, "stores");
+        List<StoreProcess> stores = new ArrayList<>();
+        try {
+            for (String name : settings.stores) {
+                System.err.println("starting " + name);
+                stores.add(Stores.start(name, folder));
             }
+            long readNanos = settings.readMillis * 1_000_000L;
+            System.out.print(
+                    new ComparisonCases(stores, settings.keys, readNanos).run().markdown());
+        } finally {
+            stores.forEach(StoreProcess::close);
+            BenchFolder.delete(folder);
         }
-    }
-
-    static void fill(Store store, byte[] value) {
-        long[] next = {0};
-        while (next[0] < SampleData.KEYS) {
-            store.put(10_000, 0.9, () -> next[0]++, value);
-        }
-    }
-
-    private void reads(String store, Store.Opener opener) throws IOException {
-        Path home = emptyFolder();
-        try (Store opened = opener.open(home)) {
-            fill(opened, new byte[SampleData.VALUE_BYTES]);
-            int gets = 1_000_000;
-            long sum = opened.gets(gets);
-            long start = System.nanoTime();
-            sum += opened.gets(gets);
-            report(store, "get-random", gets, start);
-            if (sum != 2L * gets * SampleData.VALUE_BYTES) {
-                throw new IllegalStateException(store + " does not hold what was put");
-            }
-            start = System.nanoTime();
-            long count = 0;
-            for (int round = 0; round < 5; round++) {
-                count += opened.scan();
-            }
-            report(store, "scan", count, start);
-        }
-        long start = System.nanoTime();
-        for (int i = 0; i < 20; i++) {
-            opener.open(home).close();
-        }
-        report(store, "open", 20, start);
-    }
-
-    /** Makes one put per commit while every second page is free and the free list is persisted. */
-    private void fragmented(String name) throws IOException {
-        try (Store store = Stores.plinthWithPersistedFreelist(emptyFolder())) {
-            FragmentedFile.prepare((PlinthStore) store);
-            store.durable(true);
-            byte[] value = new byte[3000];
-            long start = System.nanoTime();
-            for (int i = 0; i < 300; i++) {
-                long number = 2 + Long.remainderUnsigned(SampleData.mix(i), 100_000);
-                store.put(1, 0.5, () -> number, value);
-            }
-            report(name, "fragmented-1", 300, start);
-        }
-    }
-
-    private void runProgram(String name, Path program) throws IOException, InterruptedException {
-        Process process =
-                new ProcessBuilder(program.toString(), emptyFolder().toString(), part)
-                        .redirectError(ProcessBuilder.Redirect.INHERIT)
-                        .start();
-        try (BufferedReader lines = process.inputReader()) {
-            for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-                String[] pair = line.split(" ");
-                add(name, pair[0], Double.parseDouble(pair[1]));
-            }
-        }
-        if (process.waitFor() != 0) {
-            throw new IllegalStateException(program + " failed");
-        }
-    }
-
-    private Path emptyFolder() throws IOException {
-        Path folder = directory.resolve("store");
-        BenchFolder.delete(folder);
-        return Files.createDirectories(folder);
-    }
-
-    private void report(String store, String workload, long operations, long startNanos) {
-        add(store, workload, operations * 1e9 / (System.nanoTime() - startNanos));
-    }
-
-    private void add(String store, String workload, double rate) {
-        results.computeIfAbsent(workload, _ -> new LinkedHashMap<>())
-                .computeIfAbsent(store, _ -> new ArrayList<>())
-                .add(rate);
-    }
-
-    private void print() {
-        List<String> stores =
-                results.values().stream().flatMap(row -> row.keySet().stream()).distinct().toList();
-        System.out.printf("%-24s", "operations/s, medians");
-        stores.forEach(store -> System.out.printf("%14s", store));
-        COMPARED.forEach(peer -> System.out.printf("%14s", "to " + peer));
-        System.out.println();
-        results.forEach((workload, row) -> {
-            System.out.printf("%-24s", workload);
-            for (String store : stores) {
-                System.out.printf("%14s", text(row.get(store)));
-            }
-            for (String peer : COMPARED) {
-                System.out.printf("%14s", ratio(row.get("plinth"), row.get(peer)));
-            }
-            System.out.println();
-        });
-    }
-
-    private static String ratio(@Nullable List<Double> ours, @Nullable List<Double> theirs) {
-        return ours == null || theirs == null
-                ? ""
-                : String.format("%.2f", median(ours) / median(theirs));
-    }
-
-    private static String text(@Nullable List<Double> rates) {
-        return rates == null ? "-" : String.format("%.0f", median(rates));
-    }
-
-    private static double median(List<Double> rates) {
-        return rates.stream().sorted().toList().get(rates.size() / 2);
     }
 }

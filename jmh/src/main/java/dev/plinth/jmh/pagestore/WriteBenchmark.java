@@ -38,7 +38,7 @@ public class WriteBenchmark {
     public Durability durability;
 
     private Path home;
-    private PlinthStore store;
+    private SampleDatabase store;
     private final byte[] value = new byte[SampleData.VALUE_BYTES];
     private long random;
     private long next;
@@ -46,9 +46,9 @@ public class WriteBenchmark {
     @Setup(Level.Iteration)
     public void fill() throws IOException {
         home = BenchFolder.create("write");
-        store = new PlinthStore(home, PlinthStore.etcdLike());
+        store = new SampleDatabase(home);
         store.durable(false);
-        StoreComparison.fill(store, value);
+        store.fill(value);
         store.durable(durability == Durability.EVERY_COMMIT);
         next = SampleData.KEYS;
     }

@@ -1,6 +1,6 @@
 /**
- * Compares the page store with bbolt (as a process), lmdbjava, H2 MVStore and RocksDB. Also has JMH
- * benchmarks of single operations.
+ * Compares the page store with LMDB, bbolt, H2's MVStore and RocksDB. Also has JMH benchmarks of
+ * single operations.
  */
 @NullMarked
 package dev.plinth.jmh.pagestore;

@@ -1,0 +1,95 @@
+package dev.plinth.jmh.pagestore;
+
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+
+/**
+ * The keys and values of {@link StoreComparison}, in one order. The programs for LMDB and bbolt
+ * compute the same ones. One thread.
+ *
+ * <p>Records are numbered from 0. A key has 24 bytes: a common prefix, the number, and its
+ * complement. A value begins with a stamp that shows the number and which write it comes from.
+ */
+final class Records {
+    /** The order in which position and number are equal. Any other one is a shuffle. */
+    static final int ASCENDING = 0;
+
+    static final int KEY_BYTES = 24;
+    static final int NUMBER_OFFSET = 8;
+
+    private static final VarHandle LONG =
+            MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
+
+    private final long count;
+    private final int order;
+    private final int bits;
+    private final int version;
+    private final byte[] key =
+            Arrays.copyOf("records/".getBytes(StandardCharsets.US_ASCII), KEY_BYTES);
+    private final byte[] value;
+
+    /**
+     * @param count how many records there are; at least 2
+     * @param version goes into the stamps; from 1 to 127
+     */
+    Records(long count, int order, int valueBytes, int version) {
+        this.count = count;
+        this.order = order;
+        this.bits = Long.SIZE - Long.numberOfLeadingZeros(count - 1);
+        this.version = version;
+        this.value = new byte[valueBytes];
+        Arrays.fill(value, (byte) 'v');
+    }
+
+    /** The number of the record at a position below the count. */
+    long number(long position) {
+        long number = position;
+        if (order == ASCENDING) {
+            return number;
+        }
+        // Each step permutes the numbers of this many bits. Those above the count take another
+        // turn.
+        do {
+            for (int step = 0; step < 3; step++) {
+                number = ((number + order) * 0x9E3779B97F4A7C15L) & ((1L << bits) - 1);
+                number ^= number >>> ((bits + 1) / 2);
+            }
+        } while (number >= count);
+        return number;
+    }
+
+    /** The key at a position, in an array that the next call reuses. */
+    byte[] key(long position) {
+        long number = number(position);
+        LONG.set(key, NUMBER_OFFSET, number);
+        LONG.set(key, NUMBER_OFFSET + Long.BYTES, ~number);
+        return key;
+    }
+
+    /** The value for the last {@link #key}, in an array that the next call reuses. */
+    byte[] value() {
+        LONG.set(value, 0, stamp(numberOf(key), version));
+        return value;
+    }
+
+    static long stamp(long number, int version) {
+        return number << 8 | version;
+    }
+
+    static long numberOf(byte[] key) {
+        return (long) LONG.get(key, NUMBER_OFFSET);
+    }
+
+    /** What a value adds to a checksum: its stamp and its length. */
+    static long digest(byte[] value, int length) {
+        return (long) LONG.get(value, 0) + length;
+    }
+
+    /** Adds a record to the checksum of a scan, which also depends on the order. */
+    static long chain(long checksum, long number, long valueDigest) {
+        return 31 * checksum + number + valueDigest;
+    }
+}

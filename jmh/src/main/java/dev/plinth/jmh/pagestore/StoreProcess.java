@@ -1,0 +1,112 @@
+package dev.plinth.jmh.pagestore;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.Writer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * A store in a process of its own, so that it shares no heap and no compiled code with another. The
+ * process prints a line that describes the store. Then it reads one command per line, and answers
+ * each with the nanoseconds that it took and a checksum, or 0. It ends with its input.
+ *
+ * <pre>
+ * open, open-durable        opens the store in the folder "data". Only the second one syncs commits
+ * close
+ * settle                    finishes all writing
+ * begin-reader, end-reader  a read transaction stays open between these
+ * scan                      reads all records
+ * </pre>
+ *
+ * <p>The other commands take {@code COUNT ORDER VALUE_BYTES VERSION FROM TO BATCH}. The first four
+ * choose the {@link Records}, and the next two their positions.
+ *
+ * <pre>
+ * put, delete               in transactions of BATCH records
+ * get, get-twice            in one transaction, or half of them in each of two threads
+ * get-each, copy-each       each in its own transaction, see {@link Store}
+ * </pre>
+ */
+final class StoreProcess implements AutoCloseable {
+    record Answer(long nanos, long checksum) {}
+
+    private final String name;
+    private final Path data;
+    private final Process process;
+    private final Writer commands;
+    private final BufferedReader answers;
+    private final String description;
+
+    /**
+     * @param directory exists, and is only for this store
+     */
+    StoreProcess(String name, Path directory, List<String> command) throws IOException {
+        this.name = name;
+        this.data = Files.createDirectory(directory.resolve("data"));
+        this.process =
+                new ProcessBuilder(command)
+                        .directory(directory.toFile())
+                        .redirectError(ProcessBuilder.Redirect.INHERIT)
+                        .start();
+        this.commands = process.outputWriter();
+        this.answers = process.inputReader();
+        this.description = readLine("its start");
+    }
+
+    String name() {
+        return name;
+    }
+
+    String description() {
+        return description;
+    }
+
+    Answer run(String command) throws IOException {
+        commands.write(command + "\n");
+        commands.flush();
+        String[] words = readLine("\"" + command + "\"").split(" ");
+        return new Answer(Long.parseLong(words[0]), Long.parseLong(words[1]));
+    }
+
+    /** Runs a command that reads, and returns its nanoseconds if its checksum is right. */
+    long read(String command, long checksum) throws IOException {
+        Answer answer = run(command);
+        if (answer.checksum != checksum) {
+            throw new IOException(
+                    "%s gave the checksum %d for \"%s\" instead of %d"
+                            .formatted(name, answer.checksum, command, checksum));
+        }
+        return answer.nanos;
+    }
+
+    private String readLine(String step) throws IOException {
+        String line = answers.readLine();
+        if (line == null) {
+            throw new IOException(name + " has failed during " + step);
+        }
+        return line;
+    }
+
+    /** The size of the store's files. It must be closed. */
+    long fileBytes() throws IOException {
+        try (Stream<Path> files = Files.list(data)) {
+            return files.mapToLong(file -> file.toFile().length()).sum();
+        }
+    }
+
+    /** Deletes the store's files. It must be closed. */
+    void clear() throws IOException {
+        BenchFolder.delete(data);
+        Files.createDirectory(data);
+    }
+
+    /** Ends the process. Its files are worthless by now, so it need not close them. */
+    @Override
+    public void close() {
+        process.destroy();
+        process.onExit().join();
+    }
+}

@@ -1,0 +1,105 @@
+package dev.plinth.jmh.pagestore;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs one {@link Store} for {@link StoreComparison}, in a JVM of its own. {@link StoreProcess}
+ * describes the commands.
+ */
+final class StoreWorker {
+    private final BiFunction<Path, Boolean, Store> opener;
+    private @Nullable Store store;
+    private Runnable endReader = () -> {};
+
+    private StoreWorker(BiFunction<Path, Boolean, Store> opener) {
+        this.opener = opener;
+    }
+
+    /** Takes the name of the store. */
+    public static void main(String[] arguments) throws IOException {
+        switch (arguments[0]) {
+            case Stores.PLINTH -> new StoreWorker(PlinthStore::new).serve(PlinthStore.DESCRIPTION);
+            case Stores.MVSTORE -> new StoreWorker(MvStore::new).serve(MvStore.DESCRIPTION);
+            case Stores.ROCKSDB -> new StoreWorker(RocksStore::new).serve(RocksStore.DESCRIPTION);
+            default -> throw new IllegalArgumentException("unknown store " + arguments[0]);
+        }
+    }
+
+    private void serve(String description) throws IOException {
+        System.out.println(description);
+        BufferedReader input =
+                new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII));
+        for (String line = input.readLine(); line != null; line = input.readLine()) {
+            String[] words = line.split(" ");
+            long[] numbers = Arrays.stream(words).skip(1).mapToLong(Long::parseLong).toArray();
+            long start = System.nanoTime();
+            long checksum = numbers.length == 0 ? run(words[0]) : run(words[0], numbers);
+            System.out.println((System.nanoTime() - start) + " " + checksum);
+        }
+    }
+
+    private Store store() {
+        return Objects.requireNonNull(store, "no store is open");
+    }
+
+    private long run(String command) {
+        switch (command) {
+            case "open", "open-durable" ->
+                    store = opener.apply(Path.of("data"), command.equals("open-durable"));
+            case "close" -> store().close();
+            case "settle" -> store().settle();
+            case "begin-reader" -> endReader = store().beginReader();
+            case "end-reader" -> endReader.run();
+            case "scan" -> {
+                return store().scan();
+            }
+            default -> throw new IllegalArgumentException("unknown command " + command);
+        }
+        return 0;
+    }
+
+    private long run(String command, long[] numbers) {
+        Store open = store();
+        Records records = records(numbers);
+        long from = numbers[4];
+        long to = numbers[5];
+        long batch = numbers[6];
+        return switch (command) {
+            case "put", "delete" -> {
+                for (long at = from; at < to; at += batch) {
+                    if (command.equals("put")) {
+                        open.put(records, at, Math.min(to, at + batch));
+                    } else {
+                        open.delete(records, at, Math.min(to, at + batch));
+                    }
+                }
+                yield 0;
+            }
+            case "get" -> open.getTogether(records, from, to);
+            case "get-each" -> open.getEach(records, from, to);
+            case "copy-each" -> open.copyEach(records, from, to);
+            case "get-twice" -> {
+                long middle = (from + to) / 2;
+                CompletableFuture<Long> other =
+                        CompletableFuture.supplyAsync(
+                                () -> open.getTogether(records(numbers), middle, to),
+                                task -> new Thread(task).start());
+                yield open.getTogether(records, from, middle) + other.join();
+            }
+            default -> throw new IllegalArgumentException("unknown command " + command);
+        };
+    }
+
+    private static Records records(long[] numbers) {
+        return new Records(numbers[0], (int) numbers[1], (int) numbers[2], (int) numbers[3]);
+    }
+}
