@@ -1,2 +1,2 @@
-/** Benchmarks of the store's own data structures. */
+/** Benchmarks of the store's own data structures, and of its background work. */
 package dev.plinth.jmh.mvcc;
