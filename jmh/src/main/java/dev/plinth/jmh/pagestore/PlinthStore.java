@@ -78,11 +78,10 @@ final class PlinthStore implements Store {
     public long copyEach(Records records, long from, long to) {
         long sum = 0;
         for (long i = from; i < to; i++) {
-            byte[] key = records.key(i);
-            byte[] value =
-                    Objects.requireNonNull(
-                            database.view(transaction -> bucket(transaction).getBytes(key)));
-            sum += Records.digest(value, value.length);
+            try (ReadTransaction transaction = database.beginRead()) {
+                byte[] value = Objects.requireNonNull(bucket(transaction).getBytes(records.key(i)));
+                sum += Records.digest(value, value.length);
+            }
         }
         return sum;
     }
