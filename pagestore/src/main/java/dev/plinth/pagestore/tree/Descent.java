@@ -13,6 +13,8 @@ import org.jspecify.annotations.Nullable;
  * instead, so that {@link #load} needs no second search. A write transaction reuses one object.
  */
 final class Descent {
+    private static final long NO_ELEMENT = -1;
+
     /** The child that was chosen in each branch, from {@link #lastNode} or the root downwards. */
     private final int[] path = new int[Pages.DEPTH_MAX];
 
@@ -32,40 +34,58 @@ final class Descent {
         isLastLeaf = true;
         PageNode node = tree.root();
         lastNode = node;
-        if (node == null) {
-            searchPages(tree.pages, tree.rootOffset(), 0, key, keyLength);
-            return;
-        }
-        for (int depth = 1; !node.isLeaf(); depth++) {
-            int child = node.searchChild(key, keyLength);
-            isLastLeaf &= child == node.count() - 1;
-            PageNode next = node.childNode(child);
-            if (next == null) {
-                lastNode = node;
-                path[steps++] = child;
-                long page = tree.pages.locate(node.child(child));
-                searchPages(tree.pages, page, depth, key, keyLength);
-                return;
-            }
-            node = next;
-        }
-        foundIn(node, node.search(key, keyLength));
-    }
-
-    private void searchPages(Pages pages, long offset, int depth, byte[] key, int keyLength) {
+        Pages pages = tree.pages;
         MemorySegment map = pages.map();
-        long page = offset;
-        for (int level = depth; !PageHeader.isLeaf(map, page); level++) {
-            if (level >= Pages.DEPTH_MAX) {
+        // As in TreeSearch: the branch element with the first key after the page, if it is known.
+        long upper = NO_ELEMENT;
+        boolean estimates = KeyEstimate.suits(key, keyLength);
+        float estimate = KeyEstimate.NONE;
+        long page = node == null ? tree.rootOffset() : node.unchangedPage();
+        for (int depth = 1;
+                node == null ? !PageHeader.isLeaf(map, page) : !node.isLeaf();
+                depth++) {
+            if (depth == Pages.DEPTH_MAX) {
                 throw TreeSearch.tooDeep(pages, page);
             }
-            int child = BranchPage.search(map, page, key, keyLength);
-            isLastLeaf &= child == PageHeader.count(map, page) - 1;
-            path[steps++] = child;
-            page = pages.locate(BranchPage.child(map, BranchPage.element(page, child)));
+            int child;
+            long element = NO_ELEMENT;
+            if (node != null && page == PageNode.CHANGED) {
+                child = node.searchChild(key, keyLength);
+                isLastLeaf &= child == node.count() - 1;
+                upper = NO_ELEMENT;
+            } else {
+                child = BranchPage.search(map, page, key, keyLength, estimate);
+                element = BranchPage.element(page, child);
+                if (child + 1 < PageHeader.count(map, page)) {
+                    isLastLeaf = false;
+                    upper = element + Elements.SIZE;
+                }
+            }
+            PageNode next = node == null ? null : node.childNode(child);
+            if (next == null) {
+                path[steps++] = child;
+                page =
+                        pages.locate(
+                                node == null ? BranchPage.child(map, element) : node.child(child));
+            } else {
+                lastNode = next;
+                page = next.unchangedPage();
+            }
+            node = next;
+            if (page != PageNode.CHANGED) {
+                TreeSearch.prefetch(map, page);
+            }
+            estimate =
+                    estimates && upper != NO_ELEMENT
+                            ? KeyEstimate.between(map, element, upper, key, keyLength)
+                            : KeyEstimate.NONE;
         }
-        index = LeafPage.search(map, page, key, keyLength);
-        isBucket = index >= 0 && LeafPage.isBucket(map, LeafPage.element(page, index));
+        if (node != null) {
+            foundIn(node, node.search(key, keyLength));
+        } else {
+            index = LeafPage.search(map, page, key, keyLength, estimate);
+            isBucket = index >= 0 && LeafPage.isBucket(map, LeafPage.element(page, index));
+        }
     }
 
     /** Takes the end of the tree's last leaf as the result, without a search. */

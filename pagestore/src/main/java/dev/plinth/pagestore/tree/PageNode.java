@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * other pages but keep their first keys, so the commit copies the page and corrects these ids.
  */
 final class PageNode {
+    /** What {@link #unchangedPage} returns if there is none. */
+    static final long CHANGED = -1;
+
     private static final @Nullable PageNode[] NO_NODES = new @Nullable PageNode[0];
     private static final long[] NOT_LISTED = new long[0];
     private static final int FIRST_CAPACITY = 8;
@@ -126,6 +129,11 @@ final class PageNode {
 
     private long element(int index) {
         return isListed ? elements[index] : LeafPage.element(offset, index);
+    }
+
+    /** The offset of the page that still has this node's elements, or {@link #CHANGED}. */
+    long unchangedPage() {
+        return isListed ? CHANGED : offset;
     }
 
     boolean isLeaf() {

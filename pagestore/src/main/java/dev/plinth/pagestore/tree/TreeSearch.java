@@ -76,7 +76,7 @@ public final class TreeSearch {
      * memory once instead of several times. Java has no prefetch instruction, but the processor
      * also overlaps loads that do not depend on each other.
      */
-    private static void prefetch(MemorySegment map, long page) {
+    static void prefetch(MemorySegment map, long page) {
         int sum = 0;
         for (int at = 0; at < PREFETCH_BYTES; at += CACHE_LINE_BYTES) {
             sum += map.get(Bytes.INT, page + at);
