@@ -80,7 +80,7 @@ final class CommitWriter {
     /** Decides where a commit of about so many pages builds them, and where they go. */
     void prepare(long pages, long highWaterMark) {
         freelist().prepare(pages, sparePagesMax(highWaterMark));
-        MemorySegment file = writable.forCommit(pages, highWaterMark);
+        MemorySegment file = writable.forCommit(pages, freelist().freeCount(), highWaterMark);
         if (file != null) {
             commitBuffer.buildIn(file);
         }

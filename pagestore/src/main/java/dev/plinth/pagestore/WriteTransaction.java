@@ -29,7 +29,8 @@ import java.util.List;
  *
  * <ol>
  *   <li>Merge nodes that became too small. Put the changed pages into the commit buffer, children
- *       before parents.
+ *       before parents. A large commit with {@link Durability#NEVER} may put them into free pages
+ *       of the file instead.
  *   <li>Do the same for the list of free pages, if it is stored.
  *   <li>Extend the file if needed. Write the buffer in page order, combining adjacent pages.
  *   <li>Sync: all pages of the new state are now durable.

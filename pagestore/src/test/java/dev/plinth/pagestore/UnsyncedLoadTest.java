@@ -93,7 +93,9 @@ class UnsyncedLoadTest {
             load(database, 10);
             try (ReadTransaction old = database.beginRead()) {
                 TreeMap<Integer, byte[]> oldContent = new TreeMap<>(model);
-                load(database, 10);
+                load(database, 5);
+                database.sync();
+                load(database, 5);
                 // The commit has built all other leaves before it finds no room for the last one.
                 assertThatThrownBy(() ->
                                 database.update(write -> {

@@ -24,6 +24,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * An open, locked page file and its mapping. Writes use positioned write calls, so that a full disk
@@ -78,6 +79,7 @@ public final class PageFile implements AutoCloseable {
     private final UnsyncedRuns unsynced;
     private final PageSums sums;
     private final SavedSums savedSums;
+    private final AtomicInteger syncs = new AtomicInteger();
 
     /** Held while pages and their checksums change. */
     private final Object writing = new Object();
@@ -598,6 +600,12 @@ public final class PageFile implements AutoCloseable {
 
     public void sync() throws IOException {
         file.fdatasync();
+        syncs.incrementAndGet();
+    }
+
+    /** A number that changes with each {@link #sync}. */
+    int syncs() {
+        return syncs.get();
     }
 
     /** Writes the meta page of a state and, if requested, waits until it is durable. */

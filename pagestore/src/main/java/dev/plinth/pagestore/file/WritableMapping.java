@@ -13,20 +13,28 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It only pays for {@link Durability#NEVER}, because the kernel protects a page again when it
  * writes it to the device, and the fault that follows costs as much as the call.
+ *
+ * <p>The kernel may treat all pages of a folio as dirty after a write to one of them. So a commit
+ * only uses the mapping if commits are changing a large part of the file, so that the other pages
+ * would soon be dirty anyway, or if so much is free that its pages are close together.
  */
 public final class WritableMapping implements AutoCloseable {
     /** A smaller commit gains too little to be worth a mapping. */
-    private static final long PAGES_MIN = 256;
+    private static final long PAGES_MIN = 128;
 
-    /**
-     * A commit must change one page in so many. The kernel may treat all pages of a folio as dirty
-     * after a write to one of them, which only does no harm if they soon are.
-     */
     private static final long FILE_PAGES_PER_CHANGED_PAGE = 64;
+    private static final long FILE_PAGES_PER_UNSYNCED_PAGE = 8;
+    private static final long FILE_PAGES_PER_FREE_PAGE = 4;
 
     private final PageFile pageFile;
     private boolean isPossible;
     private @Nullable Mapping mapping;
+
+    /** What {@link PageFile#syncs} was at the last commit. */
+    private int syncs;
+
+    /** About how many pages the commits have written since the last sync. */
+    private long unsyncedPages;
 
     public WritableMapping(PageFile pageFile, Durability durability) {
         this.pageFile = pageFile;
@@ -37,13 +45,23 @@ public final class WritableMapping implements AutoCloseable {
      * The pages of a state, for a commit that will write about {@code pages}. Null if the commit
      * should use write calls.
      */
-    public @Nullable MemorySegment forCommit(long pages, long highWaterMark) {
-        boolean isLarge = pages >= Math.max(PAGES_MIN, highWaterMark / FILE_PAGES_PER_CHANGED_PAGE);
+    public @Nullable MemorySegment forCommit(long pages, long freePages, long highWaterMark) {
+        if (syncs != pageFile.syncs()) {
+            // Each mapped page would fault now. In a new mapping, one fault can map a whole folio.
+            close();
+            syncs = pageFile.syncs();
+            unsyncedPages = 0;
+        }
+        unsyncedPages += pages;
+        boolean isWidespread =
+                pages >= highWaterMark / FILE_PAGES_PER_CHANGED_PAGE
+                        && unsyncedPages >= highWaterMark / FILE_PAGES_PER_UNSYNCED_PAGE;
+        boolean isDense = freePages >= highWaterMark / FILE_PAGES_PER_FREE_PAGE;
+        if (!isPossible || pages < PAGES_MIN || !(isWidespread || isDense)) {
+            return null;
+        }
         // A page and its checksum must change together.
-        if (!isPossible
-                || !isLarge
-                || !pageFile.sums().isEmpty()
-                || pageFile.cache().isTooSmall()) {
+        if (!pageFile.sums().isEmpty() || pageFile.cache().isTooSmall()) {
             return null;
         }
         long bytes = highWaterMark * pageFile.pageSize();
