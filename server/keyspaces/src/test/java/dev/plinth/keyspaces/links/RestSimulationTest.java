@@ -46,7 +46,15 @@ class RestSimulationTest {
     }
 
     private void start(int members, int groupCount, long seed) {
+        start(members, groupCount, 100, seed);
+    }
+
+    /**
+     * @param tickingMax how many groups may tick at the full rate
+     */
+    private void start(int members, int groupCount, int tickingMax, long seed) {
         net = new SimulatedLinks(members, seed);
+        net.hosts.forEach(host -> host.ticks = net.ticksFor(tickingMax));
         for (int i = 0; i < groupCount; i++) {
             long clusterId = net.random.nextLong();
             groups.add(
@@ -263,6 +271,61 @@ class RestSimulationTest {
             assertThat(agree(groups.get(i))).isTrue();
             assertThat(leader(groups.get(i)).member().raftTerm()).isEqualTo(terms.get(i) + 1);
         }
+    }
+
+    /** Keeps all groups awake with puts at one member. Returns those. */
+    private List<CompletableFuture<Void>> load(SimulatedLinks.Host host, int seconds) {
+        List<CompletableFuture<Void>> puts = new ArrayList<>();
+        for (int i = 0; i < 4 * seconds; i++) {
+            on(host).forEach(each -> puts.add(each.put()));
+            net.run(SECOND / 4);
+        }
+        return puts;
+    }
+
+    private List<Long> leaderChanges() {
+        return all().stream()
+                .map(each -> each.consensus().raftLoop().status().leaderChanges())
+                .toList();
+    }
+
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void overloadCausesNoElectionAndEndsWithItsLoad(long seed) {
+        start(3, 6, 1, seed);
+        SimulatedLinks.Host slow = leader(groups.getFirst()).host;
+        SimulatedLinks.Host quick = follower(groups.getFirst()).host;
+        List<Long> before = leaderChanges();
+        var _ = load(quick, 1);
+        on(slow).forEach(each -> each.delayNanosMax = 1500 * MILLI);
+        List<CompletableFuture<Void>> puts = load(quick, 10);
+        on(slow).forEach(each -> each.delayNanosMax = MILLI);
+        net.run(5 * SECOND);
+        assertThat(leaderChanges()).isEqualTo(before);
+        puts.forEach(put -> assertThat(put).isCompleted());
+        assertRest(all());
+    }
+
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void delayedTicksDelayNoElectionAfterACrash(long seed) {
+        start(3, 6, 1, seed);
+        SimulatedLinks.Host victim = leader(groups.getFirst()).host;
+        var _ = load(victim, 2);
+        kill(victim);
+        net.run(450 * MILLI);
+        assertThat(groups).allMatch(group -> agree(without(victim, group)));
+    }
+
+    @Test
+    void delayedTicksStillReplaceALeaderThatHangs() {
+        start(3, 6, 1, 1);
+        List<SimulatedReplica> group = groups.getFirst();
+        SimulatedLinks.Host client = follower(group).host;
+        SimulatedReplica hung = leader(group);
+        hung.isHung = true;
+        var _ = load(client, 14);
+        assertThat(agree(without(hung.host, group))).isTrue();
     }
 
     @Test

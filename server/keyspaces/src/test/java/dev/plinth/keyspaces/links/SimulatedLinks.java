@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.links;
 
 import dev.plinth.server.replication.peer.http.PeerUrl;
+import dev.plinth.server.shared.agent.TimerBudget;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.testing.QuietLog;
@@ -74,6 +75,11 @@ final class SimulatedLinks implements Clock {
         return nanos / MILLI;
     }
 
+    /** The budget of a member at which so many groups tick at the full rate. */
+    TimerBudget ticksFor(int groups) {
+        return TimerBudget.ofTicks(groups, 100 * MILLI, SECOND, nanos);
+    }
+
     Host host(long id) {
         return hosts.get((int) id - 1);
     }
@@ -132,6 +138,7 @@ final class SimulatedLinks implements Clock {
     /** A member's process. */
     final class Host {
         final long id;
+        TimerBudget ticks = ticksFor(100);
         private @Nullable Links links;
         private boolean refuses;
         private long frozenUntil;

@@ -123,6 +123,7 @@ final class SimulatedReplica {
         member = opened;
         due.clear();
         consensus().letRest();
+        consensus().shareTicks(host.ticks);
         consensus().shortenFirstElection();
         opened.begin(loop -> wake(opened, loop));
         wake(opened, WholeMember.Loop.RAFT);

@@ -27,6 +27,7 @@ import dev.plinth.server.replication.proposals.ProposalQueue;
 import dev.plinth.server.replication.proposals.WaitRegistry;
 import dev.plinth.server.replication.reads.ReadIndexer;
 import dev.plinth.server.shared.agent.RaftWaker;
+import dev.plinth.server.shared.agent.TimerBudget;
 import dev.plinth.server.shared.memory.Allowance;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.RaftLoggerAdapter;
@@ -338,6 +339,11 @@ public final class Consensus implements AutoCloseable {
     public void letRest() {
         rest.allow();
         peers.amongMany(parts.membership().clusterId());
+    }
+
+    /** Lets a member that may rest tick less often while many are awake. Only before the start. */
+    public void shareTicks(TimerBudget budget) {
+        raft.shareTicks(budget);
     }
 
     /**

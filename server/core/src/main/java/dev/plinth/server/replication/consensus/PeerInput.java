@@ -161,6 +161,11 @@ final class PeerInput implements MessageReceiver {
         inbox.add(_ -> endedLeader.campaignAtStart());
     }
 
+    /** See {@link EndedLeader#plansCampaign}. Only for the raft loop. */
+    boolean plansCampaign() {
+        return endedLeader.plansCampaign();
+    }
+
     /** Whether the leader was given up before the election timeout. Only for the raft loop. */
     boolean isLeaderLostEarly() {
         return endedLeader.isEarly();

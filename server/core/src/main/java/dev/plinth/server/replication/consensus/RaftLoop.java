@@ -21,6 +21,7 @@ import dev.plinth.server.replication.proposals.ProposalQueue;
 import dev.plinth.server.replication.reads.ReadIndexer;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.RaftWaker;
+import dev.plinth.server.shared.agent.TimerBudget;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.timeline.Timeline;
 import dev.plinth.walio.io.Clock;
@@ -29,6 +30,7 @@ import java.util.Locale;
 import java.util.SortedMap;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Owns the raft node. It handles all proposals, peers' messages, ticks and responses from the
@@ -87,6 +89,15 @@ public final class RaftLoop implements Agent {
     private ProposalPacer pacer = new ProposalPacer();
     private LongConsumer ticked = _ -> {};
     private long nextTickNanos;
+
+    /** Null unless this is one of many groups. */
+    private @Nullable TimerBudget budget;
+
+    private boolean isTickBooked;
+
+    /** How long after {@link #nextTickNanos} the budget allows the tick. */
+    private long tickDelayNanos;
+
     private boolean isCampaignWanted;
 
     /** When the next turn is due even if nothing arrives. */
@@ -145,6 +156,11 @@ public final class RaftLoop implements Agent {
         output.connect(transport);
         inbox.wakeWith(waker);
         ticked = onTick;
+    }
+
+    /** Only before the start. */
+    void shareTicks(TimerBudget shared) {
+        budget = shared;
     }
 
     /** Adds a listener for changes of the status, on the loop's thread. Only before the start. */
@@ -324,7 +340,7 @@ public final class RaftLoop implements Agent {
         long now = clock.monotonicNanos();
         if (isResting) {
             nextTickNanos = now + tickNanos;
-        } else if (now - nextTickNanos >= 0) {
+        } else if (now - tickDueNanos() >= 0) {
             tick(now);
             done++;
         }
@@ -359,8 +375,25 @@ public final class RaftLoop implements Agent {
             shortcuts = node.shortcutStatus();
             output.forgetHeartbeats();
             nextTurnNanos = now + REST_NANOS;
+            forgetBooking();
+        } else if (budget != null && !isTickBooked) {
+            isTickBooked = true;
+            tickDelayNanos = budget.book(nextTickNanos);
+            if (nextTurnNanos == nextTickNanos) {
+                nextTurnNanos = tickDueNanos();
+            }
         }
         isResting = mayRest;
+    }
+
+    /** Clients wait for a campaign, so the few ticks that lead up to it are never delayed. */
+    private long tickDueNanos() {
+        return peers.plansCampaign() ? nextTickNanos : nextTickNanos + tickDelayNanos;
+    }
+
+    private void forgetBooking() {
+        isTickBooked = false;
+        tickDelayNanos = 0;
     }
 
     private int runInbox() {
@@ -370,6 +403,12 @@ public final class RaftLoop implements Agent {
     }
 
     private void tick(long now) {
+        long delayNanos = tickDueNanos() - nextTickNanos;
+        if (delayNanos > 0) {
+            nextTickNanos += delayNanos;
+            output.heartbeatsDelayed(delayNanos);
+        }
+        forgetBooking();
         if (inbox.policy() == TurnPolicy.CLUSTER) {
             timeline.ticked(nextTickNanos, now, tickNanos);
         }
@@ -415,7 +454,8 @@ public final class RaftLoop implements Agent {
         long last = node.lastIndex();
         int waiting = proposals.size() + peers.waitingProposals();
         long delay = isPaced ? pacer.delayNanos(waiting, last - done, now) : 0;
-        nextTurnNanos = delay > 0 && delay < nextTickNanos - now ? now + delay : nextTickNanos;
+        long tickDue = tickDueNanos();
+        nextTurnNanos = delay > 0 && delay < tickDue - now ? now + delay : tickDue;
         if (delay > 0) {
             return 0;
         }

@@ -153,6 +153,11 @@ final class RaftOutput {
         }
     }
 
+    /** Call this when the next heartbeats are later on purpose. */
+    void heartbeatsDelayed(long nanos) {
+        heartbeats.allow(nanos);
+    }
+
     /** Call this when the gap before the next heartbeat says nothing about this machine. */
     void forgetHeartbeats() {
         heartbeats.reset();

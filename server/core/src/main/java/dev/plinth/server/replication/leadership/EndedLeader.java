@@ -192,6 +192,11 @@ public final class EndedLeader {
         }
     }
 
+    /** Whether one of the next ticks may start a campaign that does not wait for the timeout. */
+    public boolean plansCampaign() {
+        return ticksLeft > 0 || isStarting;
+    }
+
     /** Whether this member has given up its leader and an etcd would not have yet. */
     public boolean isEarly() {
         return earlyTicks > 0;

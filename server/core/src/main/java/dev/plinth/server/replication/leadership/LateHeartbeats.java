@@ -50,6 +50,11 @@ public final class LateHeartbeats {
         }
     }
 
+    /** Lets the next heartbeats be this much later. */
+    public void allow(long nanos) {
+        lastSentNanos.replaceAll((_, last) -> last + nanos);
+    }
+
     /** Forgets the previous heartbeats, because the leader has changed. */
     public void reset() {
         lastSentNanos.clear();

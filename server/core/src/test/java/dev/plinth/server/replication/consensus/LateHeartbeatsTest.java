@@ -14,6 +14,16 @@ class LateHeartbeatsTest {
     private final LateHeartbeats heartbeats = new LateHeartbeats(INTERVAL, () -> late++, log.log());
 
     @Test
+    void delayOnPurposeExcusesOneHeartbeat() {
+        heartbeats.sent(2, 0);
+        heartbeats.allow(4 * INTERVAL);
+        heartbeats.sent(2, 6 * INTERVAL);
+        assertThat(late).isZero();
+        heartbeats.sent(2, 9 * INTERVAL);
+        assertThat(late).isOne();
+    }
+
+    @Test
     void heartbeatsAreLateAfterMoreThanTwoIntervals() {
         heartbeats.sent(2, 0);
         heartbeats.sent(2, 2 * INTERVAL);

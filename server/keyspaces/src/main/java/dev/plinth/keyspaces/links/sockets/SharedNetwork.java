@@ -16,6 +16,7 @@ import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.replication.peer.http.RequestBody;
+import dev.plinth.server.shared.agent.TimerBudget;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.observe.Log;
@@ -43,6 +44,13 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     /** How many snapshots a member sends at a time, so that a large one does not stop the rest. */
     static final int SNAPSHOTS_MAX = 4;
 
+    /**
+     * How many groups may tick at the full rate. Each tick costs turns and heartbeats on all
+     * members. If ticks filled the processor, heartbeats would be late, and elections would add to
+     * the work.
+     */
+    private static final int TICKING_GROUPS_PER_CORE = 50;
+
     /** The links may hold this part of the heap in each direction. */
     private static final int HEAP_PARTS = 32;
 
@@ -63,6 +71,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     private final RunningParts pools;
     private final AttachedReplica.Shared shared;
     private final Future<?> ticks;
+    private final TimerBudget tickBudget;
     private final Log log;
 
     /** By the cluster ID as it stands in a path. */
@@ -119,6 +128,12 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
                                 clock,
                                 new SecureRandom(),
                                 log));
+        this.tickBudget =
+                TimerBudget.ofTicks(
+                        TICKING_GROUPS_PER_CORE * Runtime.getRuntime().availableProcessors(),
+                        settings.links().heartbeatNanos(),
+                        settings.links().electionNanos(),
+                        clock.monotonicNanos());
         this.pools = new RunningParts(log);
         Executor transfers = unlessStopped(new ThreadPools(pools, 1).backgroundTransfers());
         this.shared =
@@ -177,6 +192,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
             Surroundings around, Engine engine, MemberCore core, RunningParts parts) {
         Consensus consensus = core.consensus();
         consensus.letRest();
+        consensus.shareTicks(tickBudget);
         return attach(
                 new AttachedReplica.Parts(
                         identity(consensus),
