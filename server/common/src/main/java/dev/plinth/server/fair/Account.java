@@ -25,6 +25,13 @@ final class Account implements Comparable<Account> {
     /** So few that a crowd of small ones gains little by passing the line. */
     private static final int FEW_WRITES = 4;
 
+    /**
+     * A keyspace may run this much of writes, however small its share is. They then share a sync
+     * and their messages, which cost far more than a small write. With one write at a time for
+     * each, hundreds of keyspaces would complete the fewest calls when the most are waiting.
+     */
+    private static final long BATCH_COST = Window.COST_MIN / 2;
+
     final Party party;
     final @Nullable Account parent;
     final Lane lane;
@@ -90,7 +97,10 @@ final class Account implements Comparable<Account> {
             return window.hasRoom(running, runningCost);
         }
         double room = share() * window.cost();
-        return party.level == Party.KEYSPACE ? runningCost < room : runningCost + cost <= room;
+        if (party.level != Party.KEYSPACE) {
+            return runningCost + cost <= room;
+        }
+        return runningCost < room || (lane == Lane.WRITES && runningCost + cost <= BATCH_COST);
     }
 
     /** Whether a new ticket has room at some level, with nobody of that party waiting for it. */

@@ -157,6 +157,20 @@ final class SchedulerTest {
     }
 
     @Test
+    void eachOfHundredsOfKeyspacesRunsABatchOfSmallWrites() {
+        List<Party> tenants = new ArrayList<>();
+        for (int i = 0; i < 500; i++) {
+            tenants.add(scheduler.open("tenant" + i, () -> 0).connection("", 0));
+            assertThat(write(tenants.getLast(), Costs.CALL).state).isEqualTo(State.RUNS);
+        }
+        for (int i = 1; i < 8; i++) {
+            assertThat(write(tenants.getFirst(), Costs.CALL).state).isEqualTo(State.RUNS);
+        }
+        assertThat(write(tenants.getFirst(), Costs.CALL).state).isEqualTo(State.WAITS);
+        assertThat(write(tenants.getLast(), 8 * Costs.CALL).state).isEqualTo(State.WAITS);
+    }
+
+    @Test
     void onlyAFewVitalCallsSkipTheQueue() {
         flood();
         assertThat(write(hog, 1).state).isEqualTo(State.WAITS);
