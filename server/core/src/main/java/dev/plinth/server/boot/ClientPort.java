@@ -322,6 +322,11 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     }
 
     @Override
+    public void sparePeerLoop() {
+        transport.sparePeerLoop();
+    }
+
+    @Override
     public void screenMetricsWith(MetricsHttp.Screen next) {
         screen = next;
     }

@@ -39,6 +39,9 @@ public interface ClientPorts {
      */
     void listenEarly(MemoryBudget memory);
 
+    /** Gives the event loop of the members' connections only a few clients from now on. */
+    void sparePeerLoop();
+
     /** Lets a screen see all further requests to the metrics ports first. */
     void screenMetricsWith(MetricsHttp.Screen screen);
 

@@ -6,6 +6,7 @@ import io.netty.channel.EventLoop;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
+import io.netty.util.AttributeKey;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ThreadFactory;
@@ -16,10 +17,16 @@ import java.util.concurrent.ThreadFactory;
  * with the other members, which spares its writes the hand-overs between loops. Thread-safe.
  */
 final class BalancedLoops extends MultiThreadIoEventLoopGroup {
+    /** Marks a listener that was opened after {@link #limitFirstLoop}. */
+    private static final AttributeKey<Boolean> IS_LATER =
+            AttributeKey.valueOf(BalancedLoops.class, "later");
+
     private final List<EventLoop> loops = new ArrayList<>();
 
     /** Guarded by this object's lock. */
     private final int[] connections;
+
+    private volatile int firstLoopMax = Integer.MAX_VALUE;
 
     /** A count of 0 stands for Netty's default. */
     BalancedLoops(int count, ThreadFactory threads, IoHandlerFactory handlers) {
@@ -31,16 +38,30 @@ final class BalancedLoops extends MultiThreadIoEventLoopGroup {
     @Override
     public ChannelFuture register(Channel channel) {
         if (channel instanceof ServerChannel) {
+            if (firstLoopMax != Integer.MAX_VALUE) {
+                channel.attr(IS_LATER).set(true);
+            }
             // The first loop has the most work.
             return loops.getLast().register(channel);
         }
-        int chosen = join();
+        Channel listener = channel.parent();
+        boolean isLater = listener != null && listener.hasAttr(IS_LATER);
+        int chosen = join(isLater ? firstLoopMax / 2 : firstLoopMax);
         channel.closeFuture().addListener(_ -> leave(chosen));
         return loops.get(chosen).register(channel);
     }
 
-    private synchronized int join() {
-        int chosen = 0;
+    /**
+     * The first loop takes no further connection while it has so many, unless it is alone.
+     * Listeners that are opened from now on may fill only half of that, which leaves room for the
+     * clients of the earlier ones.
+     */
+    void limitFirstLoop(int connectionsMax) {
+        firstLoopMax = connectionsMax;
+    }
+
+    private synchronized int join(int firstMax) {
+        int chosen = connections.length > 1 && connections[0] >= firstMax ? 1 : 0;
         for (int i = 1; i < connections.length; i++) {
             chosen = connections[i] < connections[chosen] ? i : chosen;
         }

@@ -55,6 +55,9 @@ public record SocketLoops(
      */
     public static final long UNSENT_BYTES_MAX = 128 << 10;
 
+    /** So many clients still get their share of all loops, and of the quick path to the peers. */
+    private static final int SPARED_LOOP_CLIENTS_MAX = 32;
+
     private static final int BACKLOG = 4096;
 
     /** Starts event loops. Their listeners do not share ports with other processes. */
@@ -138,6 +141,17 @@ public record SocketLoops(
      */
     public EventLoop peerLoop() {
         return (EventLoop) group.iterator().next();
+    }
+
+    /**
+     * Keeps all but a few clients away from the {@link #peerLoop} from now on. Call this when that
+     * loop has the messages of many stores, which must not wait behind a flood of calls. Half of
+     * those few places are kept for the clients of the ports that are open already.
+     */
+    public void sparePeerLoop() {
+        if (group instanceof BalancedLoops loops) {
+            loops.limitFirstLoop(SPARED_LOOP_CLIENTS_MAX);
+        }
     }
 
     public SocketAddress unixAddress(String path) {
