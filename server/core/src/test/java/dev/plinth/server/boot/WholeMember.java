@@ -504,7 +504,8 @@ public final class WholeMember {
         apply.wakeWith(() -> waker.accept(Loop.APPLY));
         consensus.connect(
                 transport,
-                withBatchHook(new RaftTurns(raft, apply, wakeRaft, List.of(socket))),
+                withBatchHook(
+                        new RaftTurns(raft, apply, wakeRaft, List.of(socket), Integer.MAX_VALUE)),
                 () -> waker.accept(Loop.WAL),
                 () -> waker.accept(Loop.APPLY));
         consensus.begin();

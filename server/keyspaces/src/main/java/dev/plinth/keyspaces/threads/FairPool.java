@@ -35,6 +35,15 @@ final class FairPool implements AutoCloseable {
     static final long ENDLESS_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
+     * When so many shares wait, slow tasks are probably waiting for a core. Further threads would
+     * only take time from the event loops and the main store. So for {@link #CROWD_NANOS}, only
+     * endless tasks count as stuck.
+     */
+    static final int CROWD = 16;
+
+    static final long CROWD_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /**
      * @param width how many tasks run at a time, besides those that are stuck
      * @param threadsMax how many run at most, with those
      * @param stuckNanos after how long a task counts as stuck
@@ -63,6 +72,7 @@ final class FairPool implements AutoCloseable {
 
     private long floorNanos;
     private long tickets;
+    private long crowdedUntilNanos;
     private boolean isCheckPlanned;
     private boolean isClosed;
 
@@ -71,6 +81,7 @@ final class FairPool implements AutoCloseable {
         this.threads = threads;
         this.alarms = alarms;
         this.clock = clock;
+        this.crowdedUntilNanos = clock.monotonicNanos();
     }
 
     /** One keyspace's tasks. They start in their order. */
@@ -271,7 +282,12 @@ final class FairPool implements AutoCloseable {
                 return;
             }
             long now = clock.monotonicNanos();
-            boolean hasRoom = hasRoom(now, isFull ? ENDLESS_NANOS : limits.stuckNanos());
+            if (ready.size() >= CROWD) {
+                crowdedUntilNanos = now + CROWD_NANOS;
+            }
+            boolean isCrowded = now - crowdedUntilNanos < 0;
+            boolean hasRoom =
+                    hasRoom(now, isFull || isCrowded ? ENDLESS_NANOS : limits.stuckNanos());
             if (hasRoom && idle.isEmpty() && Scheduling.isInBackground()) {
                 // A new thread would inherit the low priority, and could never raise it again.
                 alarms.execute(this::dispatchAgain);
@@ -279,7 +295,7 @@ final class FairPool implements AutoCloseable {
             }
             Worker worker = !hasRoom ? null : idle.isEmpty() ? newWorker() : idle.pop();
             if (worker == null) {
-                planCheck();
+                planCheck(Math.max(limits.stuckNanos(), isCrowded ? ENDLESS_NANOS / 4 : 0));
                 return;
             }
             worker.assign(next, now);
@@ -309,10 +325,10 @@ final class FairPool implements AutoCloseable {
         }
     }
 
-    private void planCheck() {
+    private void planCheck(long nanos) {
         if (!isCheckPlanned) {
             isCheckPlanned = true;
-            var _ = alarms.schedule(this::check, limits.stuckNanos(), TimeUnit.NANOSECONDS);
+            var _ = alarms.schedule(this::check, nanos, TimeUnit.NANOSECONDS);
         }
     }
 

@@ -2,6 +2,7 @@ package dev.plinth.keyspaces.threads;
 
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.AgentRunner;
+import dev.plinth.server.shared.agent.TimerBudget;
 import dev.plinth.walio.io.Clock;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.Executor;
@@ -28,6 +29,9 @@ final class PooledAgent implements AgentRunner.Driver {
     /** Longer pauses mean "never", and would overflow. */
     private static final long PAUSE_NANOS_MAX = Long.MAX_VALUE / 4;
 
+    /** How long an agent that may be late waits for its turn at most. */
+    static final long LATE_NANOS_MAX = TimeUnit.SECONDS.toNanos(4);
+
     private enum State {
         NEW,
         ASLEEP,
@@ -41,6 +45,7 @@ final class PooledAgent implements AgentRunner.Driver {
     private final Executor pool;
     private final Executor background;
     private final ScheduledExecutorService alarms;
+    private final TimerBudget lateTurns;
     private final Clock clock;
     private final Runnable task = this::run;
     private final AtomicReference<State> state = new AtomicReference<>(State.NEW);
@@ -56,6 +61,7 @@ final class PooledAgent implements AgentRunner.Driver {
 
     /**
      * @param background gets the turns for {@linkplain Agent#hasLongWork long work}
+     * @param lateTurns delays the alarms of an agent that {@linkplain Agent#mayBeLate may be late}
      */
     PooledAgent(
             Agent agent,
@@ -63,12 +69,14 @@ final class PooledAgent implements AgentRunner.Driver {
             Executor pool,
             Executor background,
             ScheduledExecutorService alarms,
+            TimerBudget lateTurns,
             Clock clock) {
         this.agent = agent;
         this.runner = runner;
         this.pool = pool;
         this.background = background;
         this.alarms = alarms;
+        this.lateTurns = lateTurns;
         this.clock = clock;
     }
 
@@ -142,11 +150,14 @@ final class PooledAgent implements AgentRunner.Driver {
 
     /** An earlier alarm stays: a needless turn costs less than a new alarm after every turn. */
     private synchronized void setAlarm(long pauseNanos) {
-        long dueNanos = clock.monotonicNanos() + pauseNanos;
+        long now = clock.monotonicNanos();
+        long dueNanos = now + pauseNanos;
         if (alarm == null || dueNanos - alarmNanos < -SLICE_NANOS / 4) {
             cancelAlarm();
             alarmNanos = dueNanos;
-            alarm = alarms.schedule(() -> ring(dueNanos), pauseNanos, TimeUnit.NANOSECONDS);
+            boolean isBooked = agent.mayBeLate() && pauseNanos < LATE_NANOS_MAX;
+            long waitNanos = isBooked ? Math.max(pauseNanos, lateTurns.book(now)) : pauseNanos;
+            alarm = alarms.schedule(() -> ring(dueNanos), waitNanos, TimeUnit.NANOSECONDS);
         }
     }
 

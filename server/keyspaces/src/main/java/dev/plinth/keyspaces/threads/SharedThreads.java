@@ -4,6 +4,7 @@ import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.agent.AgentRunner;
 import dev.plinth.server.shared.agent.AgentThread;
+import dev.plinth.server.shared.agent.TimerBudget;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.threads.CallThreads;
@@ -43,6 +44,18 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     /** Snapshots wait for their receivers, and these need threads of the same pool. */
     private static final int SPARE_TRANSFERS = 240;
 
+    /**
+     * The event loops also carry the links and the main store's peers, which must not wait behind
+     * the turns of hundreds of replicas. Further turns go to the pools.
+     */
+    private static final int SOCKET_TASKS_MAX = 16;
+
+    /**
+     * How many timed flushes may begin in a second. A flush of one change costs more than the call
+     * that made it, so hundreds of keyspaces flush less often, and more at a time.
+     */
+    private static final int LATE_TURNS_PER_CORE = 25;
+
     private static final long END_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
 
     private final Iterable<EventExecutor> sockets;
@@ -50,6 +63,7 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     private final int cores;
     private final int halfOfCores;
     private final ScheduledThreadPoolExecutor alarms;
+    private final TimerBudget lateTurns;
     private final List<FairPool> all = new ArrayList<>();
     private final Map<AgentRunner.Work, FairPool> agents = new EnumMap<>(AgentRunner.Work.class);
     private final FairPool reads;
@@ -72,6 +86,12 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         alarms = new ScheduledThreadPoolExecutor(1, threads("alarm", Scheduling::urgently));
         alarms.setRemoveOnCancelPolicy(true);
         alarms.prestartCoreThread();
+        lateTurns =
+                new TimerBudget(
+                        LATE_TURNS_PER_CORE * cores,
+                        TimeUnit.SECONDS.toNanos(1),
+                        PooledAgent.LATE_NANOS_MAX,
+                        clock.monotonicNanos());
         int syncs = Math.max(cores, SYNCS_AT_ONCE);
         // Raft never blocks, and the log waits only for the disk. If their turns take long, more
         // threads would harm.
@@ -186,7 +206,13 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
                     Objects.requireNonNull(turns.get(work)),
                     Objects.requireNonNull(turns.get(Work.COMMIT)),
                     alarms,
+                    lateTurns,
                     clock);
+        }
+
+        @Override
+        public int socketTasksMax() {
+            return SOCKET_TASKS_MAX;
         }
 
         @Override

@@ -133,6 +133,29 @@ class FairPoolTest {
     }
 
     @Test
+    void crowdGetsAnotherThreadOnlyForAnEndlessTask() throws Exception {
+        FairPool pool = pool(100);
+        for (int i = 0; i <= FairPool.CROWD; i++) {
+            share(pool, 1).execute(blocking("-"));
+        }
+        nowNanos.addAndGet(STUCK_NANOS);
+        share(pool, 1).execute(blocking("-"));
+        assertThat(pool.running()).isOne();
+        nowNanos.addAndGet(FairPool.ENDLESS_NANOS);
+        assertThat(next(2)).isEqualTo("--");
+        assertThat(pool.running()).isEqualTo(2);
+
+        gate.release(FairPool.CROWD + 2);
+        var _ = next(FairPool.CROWD);
+        nowNanos.addAndGet(FairPool.CROWD_NANOS);
+        share(pool, 1).execute(blocking("1"));
+        assertThat(next(1)).isEqualTo("1");
+        share(pool, 1).execute(blocking("2"));
+        nowNanos.addAndGet(STUCK_NANOS);
+        assertThat(next(1)).isEqualTo("2");
+    }
+
+    @Test
     void cancelDropsWaitingTasksAndItsInterruptReachesNoOtherShare() throws Exception {
         FairPool pool = pool(1);
         FairPool.Share ending = share(pool, 1);

@@ -113,7 +113,7 @@ public final class Loops {
         shared.wakeWith(raft::wake);
         consensus.connect(
                 transport,
-                new RaftTurns(shared, applier, raft::wake, sockets),
+                new RaftTurns(shared, applier, raft::wake, sockets, runner.socketTasksMax()),
                 wal::wake,
                 apply::wake);
         parts.onClose("apply turns of other threads", applier::stop);

@@ -16,6 +16,14 @@ public interface Agent {
     long idleNanosMax();
 
     /**
+     * Whether a turn that only {@link #idleNanosMax} asks for may come seconds late, if many stores
+     * want such turns. No call may wait for it.
+     */
+    default boolean mayBeLate() {
+        return false;
+    }
+
+    /**
      * Whether the next turn is far longer than usual, so that it should give way to other stores'
      * calls. Any thread.
      */

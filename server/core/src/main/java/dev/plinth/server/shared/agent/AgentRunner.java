@@ -26,6 +26,11 @@ public interface AgentRunner {
     /** The agent has no turn before {@link Driver#start}. */
     Driver drive(Agent agent, Work work);
 
+    /** An event loop takes no turn of these agents while so many tasks wait there. */
+    default int socketTasksMax() {
+        return Integer.MAX_VALUE;
+    }
+
     /** Call this when an agent has thrown in a turn that another thread has run. */
     void agentFailed(String name, Throwable cause);
 

@@ -1,6 +1,7 @@
 package dev.plinth.server.shared.agent;
 
 import io.netty.util.concurrent.EventExecutor;
+import io.netty.util.concurrent.SingleThreadEventExecutor;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
@@ -12,16 +13,29 @@ import java.util.concurrent.atomic.AtomicBoolean;
  */
 public final class RaftTurns implements RaftWaker {
     /** The next turn of an agent on one event loop. */
-    private record Turn(SharedAgent agent, EventExecutor loop, AtomicBoolean isScheduled)
+    private record Turn(
+            SharedAgent agent, EventExecutor loop, int tasksMax, AtomicBoolean isScheduled)
             implements Runnable {
         boolean schedule() {
+            if (isScheduled.getAndSet(true) || (hasRoom() && isTaken())) {
+                return true;
+            }
+            // The caller now wakes the agent's thread, also for those who have seen the flag.
+            isScheduled.set(false);
+            return false;
+        }
+
+        private boolean hasRoom() {
+            return tasksMax == Integer.MAX_VALUE
+                    || !(loop instanceof SingleThreadEventExecutor queue)
+                    || queue.pendingTasks() < tasksMax;
+        }
+
+        private boolean isTaken() {
             try {
-                if (!isScheduled.getAndSet(true)) {
-                    loop.execute(this);
-                }
+                loop.execute(this);
                 return true;
             } catch (RejectedExecutionException _) {
-                isScheduled.set(false);
                 return false;
             }
         }
@@ -41,17 +55,19 @@ public final class RaftTurns implements RaftWaker {
     /**
      * @param ownThread wakes the raft loop's own thread
      * @param sockets the event loops; the first one has the peers
+     * @param tasksMax a loop gets no turn while so many tasks wait there
      */
     public RaftTurns(
             SharedAgent raft,
             SharedAgent apply,
             Runnable ownThread,
-            Iterable<EventExecutor> sockets) {
+            Iterable<EventExecutor> sockets,
+            int tasksMax) {
         this.raft = raft;
         this.ownThread = ownThread;
         for (EventExecutor loop : sockets) {
-            raftTurns.add(new Turn(raft, loop, new AtomicBoolean()));
-            applyTurns.add(new Turn(apply, loop, new AtomicBoolean()));
+            raftTurns.add(new Turn(raft, loop, tasksMax, new AtomicBoolean()));
+            applyTurns.add(new Turn(apply, loop, tasksMax, new AtomicBoolean()));
         }
     }
 

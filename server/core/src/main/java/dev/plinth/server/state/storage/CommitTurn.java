@@ -74,6 +74,12 @@ public final class CommitTurn implements Agent {
         return slot.get().committer().idleNanosMax(clock.monotonicNanos());
     }
 
+    /** The log has made the changes durable, and a full buffer wakes this agent. */
+    @Override
+    public boolean mayBeLate() {
+        return true;
+    }
+
     @Override
     public int doWork() {
         long now = clock.monotonicNanos();

@@ -12,10 +12,17 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 final class RaftTurnsTest {
+    private static final int TASKS_MAX = 4;
+
     private final EventExecutor loop = new DefaultEventExecutor();
     private final List<String> events = new CopyOnWriteArrayList<>();
     private final RaftTurns turns =
-            new RaftTurns(agent("turn"), agent("apply"), () -> events.add("wake"), List.of(loop));
+            new RaftTurns(
+                    agent("turn"),
+                    agent("apply"),
+                    () -> events.add("wake"),
+                    List.of(loop),
+                    TASKS_MAX);
 
     private SharedAgent agent(String name) {
         return new SharedAgent(
@@ -66,6 +73,24 @@ final class RaftTurnsTest {
                 .sync();
         loop.submit(() -> {}).sync();
         assertThat(events).containsExactly("sent", "apply on the event loop");
+    }
+
+    @Test
+    void crowdedLoopLeavesTurnsToTheAgentsThreads() throws InterruptedException {
+        loop.submit(
+                        () -> {
+                            for (int i = 0; i < TASKS_MAX; i++) {
+                                loop.execute(() -> {});
+                            }
+                            turns.runSoon();
+                            turns.runWithPeers();
+                            assertThat(turns.appliesSoon()).isFalse();
+                        })
+                .sync();
+        loop.submit(() -> {}).sync();
+        turns.runWithPeers();
+        loop.submit(() -> {}).sync();
+        assertThat(events).containsExactly("wake", "wake", "turn on the event loop");
     }
 
     @Test
