@@ -29,6 +29,8 @@ final class SharedCluster implements AutoCloseable {
     /** So many leaders too many are gone within one {@link #REST}, if they move at all. */
     private static final int SURPLUS_LEADERS_MAX = 32;
 
+    private static final Duration POLL = Duration.ofSeconds(2);
+
     private static final int WAITING_CLIENTS = 4;
 
     private final PeerCluster cluster;
@@ -174,7 +176,7 @@ final class SharedCluster implements AutoCloseable {
         long end = System.nanoTime() + SPREADING_LIMIT.toNanos();
         while (Collections.max(leaderships()) > size() / members.size() + SURPLUS_LEADERS_MAX
                 && end - System.nanoTime() > 0) {
-            PeerMeasurement.runFor(REST);
+            PeerMeasurement.runFor(POLL);
         }
         PeerMeasurement.runFor(REST);
         return leaderships();
