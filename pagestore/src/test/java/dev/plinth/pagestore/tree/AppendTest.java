@@ -1,9 +1,15 @@
-package dev.plinth.pagestore;
+package dev.plinth.pagestore.tree;
 
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.Transaction;
+import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.format.ValueSource;

@@ -1,9 +1,16 @@
-package dev.plinth.pagestore;
+package dev.plinth.pagestore.file;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.ReferenceLibrary;
+import dev.plinth.pagestore.TransactionStats;
+import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
