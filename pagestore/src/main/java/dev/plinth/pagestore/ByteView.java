@@ -72,8 +72,12 @@ public final class ByteView {
         return java.util.Objects.checkFromIndexSize(index, count, length);
     }
 
+    // The comparison only saves the collector's write barrier.
+    @SuppressWarnings({"ReferenceEquality", "MemorySegmentReferenceEquality"})
     void set(MemorySegment newSegment, long newOffset, int newLength) {
-        segment = newSegment;
+        if (segment != newSegment) {
+            segment = newSegment;
+        }
         offset = newOffset;
         length = newLength;
     }

@@ -38,6 +38,9 @@ public final class TreeCursor {
     /** Whether the cursor is on a readable element. */
     private boolean onElement;
 
+    /** The leaf of the element, if it is loaded as a node. Saves each access a look at the path. */
+    private @Nullable PageNode leaf;
+
     /** Offset of the element in the mapping, if its page is not loaded as a node. */
     private long element;
 
@@ -209,7 +212,8 @@ public final class TreeCursor {
     private boolean arrive() {
         onElement = true;
         int top = depth - 1;
-        if (nodes[top] == null) {
+        leaf = nodes[top];
+        if (leaf == null) {
             element = LeafPage.element(offsets[top], indexes[top]);
         }
         if (tree.space == null) {
@@ -315,22 +319,20 @@ public final class TreeCursor {
     }
 
     public MemorySegment segment() {
-        PageNode node = nodes[depth - 1];
+        PageNode node = leaf;
         return node != null ? node.space.segment(node.place(indexes[depth - 1])) : map;
     }
 
     public long keyOffset() {
-        int top = depth - 1;
-        PageNode node = nodes[top];
+        PageNode node = leaf;
         return node != null
-                ? NodeSpace.offset(node.place(indexes[top]))
+                ? NodeSpace.offset(node.place(indexes[depth - 1]))
                 : LeafPage.keyOffset(map, element);
     }
 
     public int keySize() {
-        int top = depth - 1;
-        PageNode node = nodes[top];
-        return node != null ? node.keySize(indexes[top]) : LeafPage.keySize(map, element);
+        PageNode node = leaf;
+        return node != null ? node.keySize(indexes[depth - 1]) : LeafPage.keySize(map, element);
     }
 
     public long valueOffset() {
@@ -338,15 +340,13 @@ public final class TreeCursor {
     }
 
     public int valueSize() {
-        int top = depth - 1;
-        PageNode node = nodes[top];
-        return node != null ? node.valueSize(indexes[top]) : LeafPage.valueSize(map, element);
+        PageNode node = leaf;
+        return node != null ? node.valueSize(indexes[depth - 1]) : LeafPage.valueSize(map, element);
     }
 
     public boolean isBucket() {
-        int top = depth - 1;
-        PageNode node = nodes[top];
-        return node != null ? node.isBucket(indexes[top]) : LeafPage.isBucket(map, element);
+        PageNode node = leaf;
+        return node != null ? node.isBucket(indexes[depth - 1]) : LeafPage.isBucket(map, element);
     }
 
     public byte[] keyBytes() {

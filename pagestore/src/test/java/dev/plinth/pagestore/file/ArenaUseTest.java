@@ -27,7 +27,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Closing a shared arena takes as long as twenty gets, so a transaction must avoid having one. */
+/** Closing a shared arena takes as long as thirty gets, so a transaction must avoid having one. */
 class ArenaUseTest {
     private static final byte[] KEY = {1};
 
