@@ -73,8 +73,8 @@ public final class TreeSearch {
     /**
      * Loads a page's first elements together with its header, so that the processor waits for the
      * memory once instead of several times. Java has no prefetch instruction, but the processor
-     * also overlaps loads that do not depend on each other. This is for {@link Descent}: a get needs too
-     * few of the elements to gain from it.
+     * also overlaps loads that do not depend on each other. This is for {@link Descent}: a get
+     * needs too few of the elements to gain from it.
      */
     static void prefetch(MemorySegment map, long page) {
         int sum = 0;
