@@ -9,7 +9,8 @@ import java.lang.foreign.MemorySegment;
  * megabyte can have 256 of them, and may need two requests. In a huge page, it has one.
  *
  * <p>If the kernel has no huge page to give, or is told not to use them, the memory consists of
- * ordinary pages. Stateless.
+ * ordinary pages. The same holds if this process cannot call Linux, because a log on another {@link
+ * Disk} must work there. Stateless.
  */
 public final class HugePages {
     /** The size of a huge page where ordinary pages have 4 KiB. */
@@ -32,7 +33,7 @@ public final class HugePages {
     public static MemorySegment allocate(Arena arena, long bytes) {
         // Older kernels do not align a mapping to a huge page. The spare part is never touched.
         long mapped = Math.addExact(bytes, BYTES);
-        long address = LinuxCalls.mmap(mapped, PROT_READ_WRITE, MAP_PRIVATE_ANONYMOUS, -1, 0);
+        long address = map(mapped);
         if (address == LinuxCalls.MAP_FAILED) {
             return arena.allocate(bytes, BLOCK);
         }
@@ -40,5 +41,14 @@ public final class HugePages {
         var _ = LinuxCalls.madvise(start, bytes, MADV_HUGEPAGE); // only a hint
         return MemorySegment.ofAddress(start)
                 .reinterpret(bytes, arena, _ -> LinuxCalls.munmap(address, mapped));
+    }
+
+    private static long map(long bytes) {
+        try {
+            return LinuxCalls.mmap(bytes, PROT_READ_WRITE, MAP_PRIVATE_ANONYMOUS, -1, 0);
+        } catch (LinkageError _) {
+            // This is another system or processor, or the JVM denies native access.
+            return LinuxCalls.MAP_FAILED;
+        }
     }
 }
