@@ -3,6 +3,7 @@
 // commands, and Records the keys, values and checksums.
 #define _DEFAULT_SOURCE
 #include <endian.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <lmdb.h>
 #include <pthread.h>
@@ -10,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #define KEY_BYTES 24
 #define MAP_BYTES ((size_t)64 << 30)
@@ -22,6 +24,7 @@ struct job {
 
 static MDB_env *env;
 static MDB_dbi dbi;
+static int is_writemap;
 
 static void check(int error, const char *call) {
     if (error != 0) {
@@ -76,6 +79,18 @@ static void open_store(unsigned flags) {
     MDB_txn *txn = begin(0);
     CHECK(mdb_dbi_open(txn, "bench", MDB_CREATE, &dbi));
     CHECK(mdb_txn_commit(txn));
+}
+
+// MDB_WRITEMAP extends the file to the size of the mapping, which would count as the store's size.
+static void close_store(void) {
+    MDB_envinfo info;
+    MDB_stat statistics;
+    CHECK(mdb_env_info(env, &info));
+    CHECK(mdb_env_stat(env, &statistics));
+    mdb_env_close(env);
+    if (is_writemap && truncate("data/data.mdb", (off_t)(info.me_last_pgno + 1) * statistics.ms_psize) != 0) {
+        check(errno, "truncate");
+    }
 }
 
 static void change(const struct job *job, int is_put) {
@@ -176,11 +191,11 @@ static void *read_for_long(void *unused) {
 
 static void run(const char *command, struct job *job) {
     if (strcmp(command, "open") == 0) {
-        open_store(MDB_NOSYNC);
+        open_store(MDB_NOSYNC | (is_writemap ? MDB_WRITEMAP : 0));
     } else if (strcmp(command, "open-durable") == 0) {
         open_store(0);
     } else if (strcmp(command, "close") == 0) {
-        mdb_env_close(env);
+        close_store();
     } else if (strcmp(command, "settle") == 0) {
         CHECK(mdb_env_sync(env, 1));
     } else if (strcmp(command, "begin-reader") == 0) {
@@ -213,11 +228,13 @@ static int64_t now_nanos(void) {
     return time.tv_sec * INT64_C(1000000000) + time.tv_nsec;
 }
 
-int main(void) {
+int main(int argc, char **argv) {
+    is_writemap = argc > 1 && strcmp(argv[1], "--writemap") == 0;
     int major, minor, patch;
     mdb_version(&major, &minor, &patch);
     setlinebuf(stdout);
-    printf("version %d.%d.%d with its default options, called from C without a Java binding\n", major, minor, patch);
+    printf("version %d.%d.%d with %s, called from C without a Java binding\n", major, minor, patch,
+           is_writemap ? "`MDB_WRITEMAP` wherever it does not sync" : "its default options");
     CHECK(pthread_barrier_init(&meeting, NULL, 2));
     for (char line[256]; fgets(line, sizeof line, stdin) != NULL;) {
         char command[32] = "";

@@ -14,7 +14,9 @@ import java.util.Objects;
 
 /** Plinth's page store. */
 final class PlinthStore implements Store {
-    static final String DESCRIPTION = "the page store with its default options";
+    static final String DESCRIPTION =
+            "the page store with its default options. Without syncs, its large commits write"
+                    + " through a mapping if the file is on ext4";
 
     private static final byte[] BUCKET = "bench".getBytes(StandardCharsets.US_ASCII);
 

@@ -25,7 +25,7 @@ public final class StoreComparison {
             Options:
               --keys N         the number of records, from 10000 to 10000000 (default: 1000000)
               --read-millis N  how long each store reads in each round of a case (default: 300)
-              --only NAME,...  measures only these: Plinth, LMDB, bbolt, MVStore, RocksDB
+              --only NAME,...  measures only these: Plinth, LMDB, LMDB-writemap, bbolt, MVStore, RocksDB
 
             Keys have 24 bytes and values 100, and a transaction changes 1,000 records, unless a case says
             otherwise. Only the durable commits are synced, in all stores. Every result is checked.

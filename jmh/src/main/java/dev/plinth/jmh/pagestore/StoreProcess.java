@@ -65,9 +65,19 @@ final class StoreProcess implements AutoCloseable {
     }
 
     Answer run(String command) throws IOException {
-        commands.write(command + "\n");
-        commands.flush();
-        String[] words = readLine("\"" + command + "\"").split(" ");
+        String step = "\"" + command + "\"";
+        try {
+            commands.write(command + "\n");
+            commands.flush();
+        } catch (IOException e) {
+            throw new IOException(name + " has ended before " + step, e);
+        }
+        String line = readLine(step);
+        // A JVM that crashes reports that on its standard output.
+        if (!line.matches("[0-9]+ -?[0-9]+")) {
+            throw new IOException(name + " has failed during " + step + ", and printed: " + line);
+        }
+        String[] words = line.split(" ");
         return new Answer(Long.parseLong(words[0]), Long.parseLong(words[1]));
     }
 

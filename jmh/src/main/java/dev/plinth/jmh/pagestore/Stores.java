@@ -18,7 +18,11 @@ final class Stores {
     static final String BBOLT = "bbolt";
     static final String MVSTORE = "MVStore";
     static final String ROCKSDB = "RocksDB";
-    static final List<String> ALL = List.of(PLINTH, LMDB, BBOLT, MVSTORE, ROCKSDB);
+
+    /** Without syncs, Plinth writes through a mapping. LMDB does that only if it is told to. */
+    static final String LMDB_WRITEMAP = "LMDB-writemap";
+
+    static final List<String> ALL = List.of(PLINTH, LMDB, LMDB_WRITEMAP, BBOLT, MVSTORE, ROCKSDB);
 
     private Stores() {}
 
@@ -31,7 +35,7 @@ final class Stores {
         Path directory = Files.createDirectory(parent.resolve(name)).toAbsolutePath();
         String program = directory.resolve("program").toString();
         switch (name) {
-            case LMDB ->
+            case LMDB, LMDB_WRITEMAP ->
                     build(
                             List.of(
                                     "cc",
@@ -50,7 +54,10 @@ final class Stores {
                 return new StoreProcess(name, directory, java(name));
             }
         }
-        return new StoreProcess(name, directory, List.of(program));
+        return new StoreProcess(
+                name,
+                directory,
+                name.equals(LMDB_WRITEMAP) ? List.of(program, "--writemap") : List.of(program));
     }
 
     private static void build(List<String> command, String remedy) throws IOException {
