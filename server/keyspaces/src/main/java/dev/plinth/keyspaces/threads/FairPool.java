@@ -37,7 +37,8 @@ final class FairPool implements AutoCloseable {
     /**
      * When so many shares wait, slow tasks are probably waiting for a core. Further threads would
      * only take time from the event loops and the main store. So for {@link #CROWD_NANOS}, only
-     * endless tasks count as stuck.
+     * endless tasks count as stuck. This does not apply to a share that runs several tasks, because
+     * one keyspace could then fill the pool.
      */
     static final int CROWD = 16;
 
@@ -286,8 +287,7 @@ final class FairPool implements AutoCloseable {
                 crowdedUntilNanos = now + CROWD_NANOS;
             }
             boolean isCrowded = now - crowdedUntilNanos < 0;
-            boolean hasRoom =
-                    hasRoom(now, isFull || isCrowded ? ENDLESS_NANOS : limits.stuckNanos());
+            boolean hasRoom = hasRoom(now, isFull, isCrowded);
             if (hasRoom && idle.isEmpty() && Scheduling.isInBackground()) {
                 // A new thread would inherit the low priority, and could never raise it again.
                 alarms.execute(this::dispatchAgain);
@@ -306,10 +306,14 @@ final class FairPool implements AutoCloseable {
         return ready.stream().filter(share -> share.running == 0).findFirst().orElse(null);
     }
 
-    private boolean hasRoom(long nowNanos, long stuckNanos) {
+    private boolean hasRoom(long nowNanos, boolean isFull, boolean isCrowded) {
         int moving = 0;
         for (int i = 0; i < busy.size(); i++) {
-            moving += nowNanos - busy.get(i).beginNanos < stuckNanos ? 1 : 0;
+            Worker worker = busy.get(i);
+            boolean mustBeEndless =
+                    isFull || (isCrowded && Objects.requireNonNull(worker.share).running == 1);
+            long stuckNanos = Math.max(limits.stuckNanos(), mustBeEndless ? ENDLESS_NANOS : 0);
+            moving += nowNanos - worker.beginNanos < stuckNanos ? 1 : 0;
         }
         return moving < limits.width();
     }

@@ -53,12 +53,11 @@ class FairPoolTest {
     }
 
     private FairPool pool(int threadsMax, boolean servesEveryShare) {
-        pools.add(
-                new FairPool(
-                        new FairPool.Limits(1, threadsMax, STUCK_NANOS, servesEveryShare),
-                        Thread.ofPlatform().daemon().factory(),
-                        alarms,
-                        clock));
+        return pool(new FairPool.Limits(1, threadsMax, STUCK_NANOS, servesEveryShare));
+    }
+
+    private FairPool pool(FairPool.Limits limits) {
+        pools.add(new FairPool(limits, Thread.ofPlatform().daemon().factory(), alarms, clock));
         return pools.getLast();
     }
 
@@ -153,6 +152,34 @@ class FairPoolTest {
         share(pool, 1).execute(blocking("2"));
         nowNanos.addAndGet(STUCK_NANOS);
         assertThat(next(1)).isEqualTo("2");
+    }
+
+    @Test
+    void shareWithSeveralSlowTasksDoesNotHoldUpACrowd() {
+        FairPool pool = pool(100);
+        FairPool.Share flood = share(pool, 2);
+        flood.execute(blocking("f"));
+        nowNanos.addAndGet(STUCK_NANOS);
+        flood.execute(blocking("f"));
+        for (int i = 0; i < FairPool.CROWD; i++) {
+            share(pool, 1).execute(blocking("-"));
+        }
+        assertThat(pool.running()).isEqualTo(2);
+
+        nowNanos.addAndGet(STUCK_NANOS);
+        share(pool, 1).execute(blocking("-"));
+        assertThat(pool.running()).isEqualTo(3);
+    }
+
+    @Test
+    void crowdMakesNoPoolGrowSooner() {
+        FairPool pool = pool(new FairPool.Limits(1, 100, 2 * FairPool.ENDLESS_NANOS, false));
+        for (int i = 0; i <= FairPool.CROWD; i++) {
+            share(pool, 1).execute(blocking("-"));
+        }
+        nowNanos.addAndGet(FairPool.ENDLESS_NANOS);
+        share(pool, 1).execute(blocking("-"));
+        assertThat(pool.running()).isOne();
     }
 
     @Test
