@@ -149,10 +149,11 @@ final class Control implements KeyspaceControl {
 
     private CompletionStage<Survey> surveyBriefly(long clusterId) {
         return inTurn(done -> {
+            CompletableFuture<Void> timeout = new CompletableFuture<>();
             var _ =
-                    Survey.make(desk.main(), desk.host().peers(), clusterId)
+                    Survey.make(desk.main(), desk.host().peers(), clusterId, timeout)
                             .thenAccept(done::complete);
-            desk.turns().after(SURVEY_NANOS, () -> done.complete(Survey.NOBODY));
+            desk.turns().after(SURVEY_NANOS, () -> timeout.complete(null));
         });
     }
 

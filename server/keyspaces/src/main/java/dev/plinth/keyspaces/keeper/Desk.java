@@ -1,6 +1,8 @@
 package dev.plinth.keyspaces.keeper;
 
 import dev.plinth.keyspaces.catalog.CatalogStore;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.keyspaces.replica.Replicas;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Clock;
@@ -45,6 +47,13 @@ record Desk(
 
     Log log() {
         return host.log();
+    }
+
+    /** Whether a later replica of this member has the seat. */
+    boolean isOutdated(long replicaId, Keyspace keyspace) {
+        long member = memberId();
+        return ReplicaIds.generation(replicaId, member)
+                < ReplicaIds.generation(keyspace.seats().getOrDefault(member, member), member);
     }
 
     /** The time after which a keyspace that is deleted now loses its files. */

@@ -2,7 +2,9 @@ package dev.plinth.keyspaces.keeper;
 
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.server.state.storage.DamageException;
+import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 
 /** The only code that deletes a keyspace's files. Its replica is closed. */
@@ -79,9 +81,15 @@ final class Disposal {
         isInspected = true;
         chores.work(
                 () -> desk.replicas().storedId(keyspace),
-                id -> desk.kept().setLacksFiles(clusterId, id.isEmpty()),
+                id -> desk.kept().setLacksFiles(clusterId, !couldRun(id, keyspace)),
                 failure ->
                         desk.kept().setLacksFiles(clusterId, failure instanceof DamageException));
+    }
+
+    private boolean couldRun(OptionalLong replicaId, Keyspace keyspace) {
+        return replicaId.isPresent()
+                && ReplicaIds.isOn(replicaId.getAsLong(), desk.memberId())
+                && !desk.isOutdated(replicaId.getAsLong(), keyspace);
     }
 
     private boolean holdsRecord(Keyspace keyspace) {

@@ -23,10 +23,20 @@ record Survey(List<Report> reports, List<String> silences) {
 
     /** Never fails. */
     static CompletionStage<Survey> make(MainStore main, Peers peers, long clusterId) {
+        return make(main, peers, clusterId, new CompletableFuture<>());
+    }
+
+    /** The members that have not responded when {@code timeout} completes count as silent. */
+    static CompletionStage<Survey> make(
+            MainStore main, Peers peers, long clusterId, CompletionStage<Void> timeout) {
         CompletionStage<Survey> all = CompletableFuture.completedStage(NOBODY);
         for (ClusterMember member : main.members().list()) {
             if (member.id() != main.memberId()) {
-                all = all.thenCombine(ask(main, peers, clusterId, member, 0), Survey::plus);
+                CompletionStage<Survey> late =
+                        timeout.thenApply(_ -> silence(member, "does not respond"));
+                CompletionStage<Survey> said =
+                        ask(main, peers, clusterId, member, 0).applyToEither(late, it -> it);
+                all = all.thenCombine(said, Survey::plus);
             }
         }
         return all;

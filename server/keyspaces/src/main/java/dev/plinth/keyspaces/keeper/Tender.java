@@ -139,7 +139,7 @@ final class Tender {
             desk.kept().demands().end(clusterId);
         }
         running.setAwaited(desk.kept().demands().hasClient(clusterId));
-        if (isOutdated(running.id(), keyspace)) {
+        if (desk.isOutdated(running.id(), keyspace)) {
             close();
             return;
         }
@@ -198,7 +198,7 @@ final class Tender {
             }
         } else if (storedId.isEmpty() || !ReplicaIds.isOn(storedId.getAsLong(), desk.memberId())) {
             tendWithoutOwnFiles(keyspace);
-        } else if (isOutdated(storedId.getAsLong(), keyspace)) {
+        } else if (desk.isOutdated(storedId.getAsLong(), keyspace)) {
             need(Repair.Cause.LOST, "its files are those of an earlier replica");
         } else if (repair.isRequested()) {
             need(Repair.Cause.ASKED, "an operator has asked for its repair");
@@ -262,12 +262,6 @@ final class Tender {
 
     private boolean isSeated(long replicaId, Keyspace keyspace) {
         return keyspace.seats().getOrDefault(desk.memberId(), 0L) == replicaId;
-    }
-
-    private boolean isOutdated(long replicaId, Keyspace keyspace) {
-        long member = desk.memberId();
-        return ReplicaIds.generation(replicaId, member)
-                < ReplicaIds.generation(keyspace.seats().getOrDefault(member, member), member);
     }
 
     /** A catalog that is not current may lack a seat that an earlier process has used. */

@@ -170,6 +170,9 @@ final class FakeCluster implements Clock {
         requests.add(() -> {
             for (FakeMember each : members) {
                 if (url.equals("http://" + each.id) && each.life != null) {
+                    if (each.isSilent) {
+                        return;
+                    }
                     response.complete(
                             each.isOld
                                     ? new Peers.Response(404, "404 page not found")

@@ -121,6 +121,9 @@ final class FakeMember {
     /** Whether it gets no entries, although it responds to questions. */
     boolean isCutOff;
 
+    /** Whether questions get neither a response nor an error from it. */
+    boolean isSilent;
+
     @Nullable Life life;
     private final FakeCluster cluster;
     private Map<String, ByteString> checkpoint = Map.of();

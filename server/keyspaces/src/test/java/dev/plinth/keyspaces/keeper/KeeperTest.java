@@ -454,24 +454,48 @@ class KeeperTest {
     void undeleteNeedsMostVotersToHaveTheirFiles() {
         long id = create("shop");
         await(one.control().delete(id, 600_000));
-        for (FakeMember member : List.of(two, three)) {
-            member.kill();
-            member.files.stored.remove(id);
-            member.start();
-            cluster.run(1);
-        }
+        loseFiles(two, id);
+        loseFiles(three, id);
         refused("only 1 of the 3 voters of keyspace \"shop\"", one.control().undelete(id));
         refused("only 1 of the 3 voters", two.control().undelete(id));
+    }
+
+    private void loseFiles(FakeMember member, long id) {
+        member.kill();
+        member.files.stored.remove(id);
+        member.start();
+        cluster.run(1);
+    }
+
+    @Test
+    void silentMemberDoesNotHideThatAnotherHasLostItsFiles() {
+        long id = create("shop");
+        await(one.control().delete(id, 600_000));
+        loseFiles(one, id);
+        loseFiles(two, id);
+        three.isSilent = true;
+        refused("only 1 of the 3 voters", one.control().undelete(id));
+    }
+
+    @Test
+    void undeleteDoesNotCountTheFilesOfAnEarlierReplica() {
+        long id = create("shop");
+        FakeFiles.Stored earlier = requireNonNull(two.files.stored.get(id));
+        await(two.control().repair(id));
+        cluster.run(60);
+        await(one.control().delete(id, 600_000));
+        two.kill();
+        two.files.stored.put(id, earlier);
+        two.start();
+        loseFiles(three, id);
+        refused("only 1 of the 3 voters", one.control().undelete(id));
     }
 
     @Test
     void undeleteWorksIfOneVoterHasLostItsFiles() {
         long id = create("shop");
         await(one.control().delete(id, 600_000));
-        three.kill();
-        three.files.stored.remove(id);
-        three.start();
-        cluster.run(1);
+        loseFiles(three, id);
         await(one.control().undelete(id));
     }
 
