@@ -57,7 +57,6 @@ record RunningKeyspaces(
         try {
             SharedNetwork network = SharedNetwork.start(member, paths);
             parts.onClose("links of keyspaces", network);
-            clients.sparePeerLoop();
             network.onRequest(view::peerWaits);
             KeyspaceEngines engines =
                     new KeyspaceEngines(member.opened(), member.services().memory().share());

@@ -212,6 +212,10 @@ public final class Entrance implements AutoCloseable {
             try {
                 reception.review(changed::contains);
                 doorway.forgetClosedReplicas(keyspaces);
+                if (!keyspaces.catalog().keyspaces().isEmpty()) {
+                    // This must come before their ports open, which get fewer places on that loop.
+                    clients.sparePeerLoop();
+                }
                 if (!isClosed && clients.main() == null && servesByName()) {
                     clients.listenEarly(memory);
                 }

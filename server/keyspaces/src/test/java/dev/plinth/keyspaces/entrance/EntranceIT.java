@@ -23,6 +23,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.entrance.WayIn.Page;
 import dev.plinth.keyspaces.entrance.WayIn.Protocol;
 import dev.plinth.keyspaces.metrics.KeyspaceMetrics;
+import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.harness.TlsContexts;
 import dev.plinth.server.testing.TestAuthority;
@@ -34,6 +35,7 @@ import io.grpc.health.v1.HealthGrpc;
 import io.grpc.stub.ClientCalls;
 import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
+import java.lang.reflect.Proxy;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -48,6 +50,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -154,6 +157,29 @@ class EntranceIT {
         CompletableFuture<Void> cut = new CompletableFuture<>();
         way.grpc().notifyWhenStateChanged(ConnectivityState.READY, () -> cut.complete(null));
         cut.get(30, TimeUnit.SECONDS);
+    }
+
+    @Test
+    void clientsAreKeptOffThePeersLoopOnlyOnceThereIsAKeyspace() {
+        List<String> calls = new CopyOnWriteArrayList<>();
+        ClientPorts clients =
+                (ClientPorts)
+                        Proxy.newProxyInstance(
+                                getClass().getClassLoader(),
+                                new Class<?>[] {ClientPorts.class},
+                                (_, method, arguments) -> {
+                                    calls.add(method.getName());
+                                    return method.invoke(main.clients(), arguments);
+                                });
+        keyspaces.set(Address.NONE);
+        Entrance entrance = Entrance.open(main.running(), clients, keyspaces);
+        opened.add(entrance);
+        entrance.settled().toCompletableFuture().join();
+        assertThat(calls).doesNotContain("sparePeerLoop");
+
+        keyspaces.set(MAIN, shop(ACTIVE));
+        entrance.settled().toCompletableFuture().join();
+        assertThat(calls).containsSubsequence("sparePeerLoop", "listen");
     }
 
     @Test

@@ -55,7 +55,7 @@ public record SocketLoops(
      */
     public static final long UNSENT_BYTES_MAX = 128 << 10;
 
-    /** So many clients still get their share of all loops, and of the quick path to the peers. */
+    /** A few clients may share the peers' loop, where their writes need no change of thread. */
     private static final int SPARED_LOOP_CLIENTS_MAX = 32;
 
     private static final int BACKLOG = 4096;
