@@ -378,7 +378,7 @@ public final class Bucket {
      *
      * <p>Without this call, a split leaves pages half full, with two exceptions. Keys that are
      * added after all others fill their pages completely. A value of at least eight pages that is
-     * put between other keys gets a leaf of its own, so that later puts do not copy it. {@link
+     * put between other keys does not share its leaf with another such value. {@link
      * dev.plinth.pagestore.options.FreelistKind#ARRAY} makes no exceptions.
      */
     public void setFillPercent(double value) {

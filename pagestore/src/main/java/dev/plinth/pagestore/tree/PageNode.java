@@ -29,7 +29,7 @@ final class PageNode {
     /** Room for this many insertions, before the arrays of a loaded page must grow. */
     private static final int SPARE_CAPACITY = 2;
 
-    /** A run wastes less than a page, which is at most an eighth of so many. */
+    /** An element of this many pages is large: a leaf of its own adds at most an eighth to it. */
     private static final int LARGE_PAGES = 8;
 
     final NodeSpace space;

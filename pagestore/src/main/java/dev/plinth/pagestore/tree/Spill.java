@@ -1,7 +1,6 @@
 package dev.plinth.pagestore.tree;
 
 import dev.plinth.pagestore.format.BucketHeader;
-import dev.plinth.pagestore.format.PageHeader;
 import dev.plinth.walio.io.Check;
 import java.lang.foreign.MemorySegment;
 import java.util.Map;
@@ -177,9 +176,6 @@ final class Spill {
 
     private long write(PageNode node, int from, int to) {
         long bytes = node.serializedBytes(from, to);
-        if (to - from >= PageHeader.COUNT_MAX) {
-            throw new IllegalStateException("inode overflow: " + (to - from));
-        }
         int pageSize = tree.pages.pageSize();
         long runLength = (bytes + pageSize - 1) / pageSize;
         long page = sink.allocate(runLength);

@@ -24,6 +24,9 @@ final class Split {
     private static final double FILL_PERCENT_MAX = 1.0;
     private static final int KEYS_MIN = 2;
 
+    /** The limit of a page header's count. Only pages of more than 1 MiB can reach it. */
+    private static final int ELEMENTS_MAX = PageHeader.COUNT_MAX - 1;
+
     private final int pageSize;
     private final long thresholdBytes;
     private final boolean followsBbolt;
@@ -73,8 +76,14 @@ final class Split {
         int pieces = 0;
         int from = start;
         long rest = node.serializedBytes(from, count);
-        while (rest >= pageSize) {
-            int to = count - from > 2 * KEYS_MIN ? endByFill(node, from, threshold) : count;
+        while (rest >= pageSize || count - from > ELEMENTS_MAX) {
+            int to = count;
+            if (count - from > 2 * KEYS_MIN) {
+                to = Math.min(endByFill(node, from, threshold), from + ELEMENTS_MAX);
+            } else if (rest > Integer.MAX_VALUE) {
+                // An element has only 32 bits for the position of its key.
+                to = Math.min(count, from + KEYS_MIN);
+            }
             if (!isGrowingEnd && separatesLargeValues(node)) {
                 to = secondLargeValue(node, from, to);
             }
