@@ -80,6 +80,10 @@ final class CommitWriter {
     /** Decides where a commit of about so many pages builds them, and where they go. */
     void prepare(long pages, long highWaterMark) {
         freelist().prepare(pages, sparePagesMax(highWaterMark));
+        // Adjacent pages only save time, which is not worth the risk of running out of space.
+        if (freelist().isGrowing() && !pageFile.hasRoomToDouble(highWaterMark + pages)) {
+            freelist().stopGrowing();
+        }
         MemorySegment file = writable.forCommit(pages, freelist().freeCount(), highWaterMark);
         if (file != null) {
             commitBuffer.buildIn(file);
@@ -170,7 +174,7 @@ final class CommitWriter {
         return used * options.sparePercent() / 100;
     }
 
-    /** While the file is being shrunk, avoid everything that makes it longer unnecessarily. */
+    /** While the file is being shrunk or filled by a compaction, commits leave no spare pages. */
     void shrinking(boolean value) {
         shrinking = value;
     }

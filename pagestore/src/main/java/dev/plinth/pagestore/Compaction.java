@@ -50,11 +50,13 @@ public final class Compaction {
             Database source, Database target, long transactionBytesMax, LongConsumer progress) {
         try (ReadTransaction reading = source.beginRead()) {
             Compaction compaction = new Compaction(target, transactionBytesMax, progress);
+            target.commits().shrinking(true);
             try {
                 compaction.bucket(List.of(), reading.root());
                 compaction.transaction.commit();
                 progress.accept(compaction.copiedBytes);
             } finally {
+                target.commits().shrinking(false);
                 compaction.transaction.close();
             }
         }

@@ -398,14 +398,9 @@ public final class WriteTransaction extends Transaction {
 
         @Override
         public long allocate(long pages) {
-            Freelist freelist = database.commits().freelist();
-            long first = freelist.allocate(txid, pages);
-            // The list may prefer growth to scattered free pages, but a full file cannot grow.
-            boolean isFull = first == 0 && !database.pageFile().hasRoomFor(highWaterMark + pages);
-            if (isFull && freelist.stopGrowing()) {
-                first = freelist.allocate(txid, pages);
-            }
-            return allocated(first, pages);
+            long first = taken(database.commits().freelist().allocate(txid, pages), pages);
+            buffer.add(first, pages);
+            return first;
         }
 
         long allocateForList(long pages) {
@@ -419,12 +414,6 @@ public final class WriteTransaction extends Transaction {
         MemorySegment listPiece(long page, long pages) {
             buffer.add(page, pages);
             return buffer.segment().asSlice(buffer.offset(), pages * base.meta().pageSize());
-        }
-
-        private long allocated(long free, long pages) {
-            long first = taken(free, pages);
-            buffer.add(first, pages);
-            return first;
         }
 
         private long taken(long free, long pages) {

@@ -37,8 +37,8 @@ import java.util.concurrent.atomic.AtomicInteger;
  * memory.
  *
  * <p>Growth follows bbolt's rule, so a file that was never truncated has the same size as if bbolt
- * had written it. That rule depends on the size of bbolt's mapping, which we compute just for this
- * purpose.
+ * had written the same pages. That rule depends on the size of bbolt's mapping, which we compute
+ * just for this purpose.
  *
  * <p>The file is never shorter than the high water mark of any state that one of its meta pages
  * points to. {@link #writeMeta} refuses to break this rule, and callers must tell {@link #shrinkTo}
@@ -410,9 +410,26 @@ public final class PageFile implements AutoCloseable {
     }
 
     /** Whether pages up to {@code highWaterMark} fit within the maximum file size. */
-    public boolean hasRoomFor(long highWaterMark) {
+    private boolean hasRoomFor(long highWaterMark) {
         return options.maxSizeBytes() == 0
                 || highWaterMark * pageSize <= Math.max(options.maxSizeBytes(), fileBytes);
+    }
+
+    /** Whether the maximum file size and the disk would allow a state of twice this size. */
+    public boolean hasRoomToDouble(long highWaterMark) {
+        if (!hasRoomFor(2 * highWaterMark)) {
+            return false;
+        }
+        long missing = 2 * highWaterMark * pageSize - fileBytes;
+        try {
+            return missing <= 0
+                    || missing
+                            <= disk.fileSystem(directoryOf(path)).availableBytes()
+                                    - options.allocationStepBytes();
+        } catch (IOException _) {
+            // The commit can do without the answer, and reports a broken disk when it writes.
+            return false;
+        }
     }
 
     /**

@@ -144,12 +144,14 @@ public final class BitmapFreelist extends Freelist {
         return pieces;
     }
 
-    /** Returns whether the commit was extending the file by choice; it may use free pages now. */
     @Override
-    public boolean stopGrowing() {
-        boolean stopped = growing;
+    public boolean isGrowing() {
+        return growing;
+    }
+
+    @Override
+    public void stopGrowing() {
         growing = false;
-        return stopped;
     }
 
     /** Returns the first page of the run; 0 if there is none, or if the file should grow. */

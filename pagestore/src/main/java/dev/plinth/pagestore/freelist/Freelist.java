@@ -90,12 +90,13 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
      */
     public void prepare(long pages, long spareMax) {}
 
-    /**
-     * Stops the file from growing. Returns false if it was not going to grow while pages are free.
-     */
-    public boolean stopGrowing() {
+    /** Whether {@link #prepare} has chosen to extend the file in place of using free pages. */
+    public boolean isGrowing() {
         return false;
     }
+
+    /** Makes the commit use free pages after all. */
+    public void stopGrowing() {}
 
     /** How many pages to allocate for a stored list that needs at least {@code needed}. */
     public long listPages(long needed) {

@@ -25,7 +25,8 @@ import java.util.function.Consumer;
  * @param allocationStepBytes minimum growth of a file that is larger than this
  * @param sparePercent if a commit that waits for the device finds no run for all its pages, it
  *     extends the file instead of using scattered pages, as long as free pages are at most this
- *     percentage of the used ones. Has no effect with {@link FreelistKind#ARRAY}
+ *     percentage of the used ones, and the disk and {@code maxSizeBytes} would let the file double.
+ *     Has no effect with {@link FreelistKind#ARRAY}
  * @param syncGrowth resize and sync the file when it grows, as bbolt does by default
  * @param strict check the whole file in each commit, before the commit becomes durable
  * @param verifyKeyOrder when a page is first read, reject it if its keys are out of order
