@@ -1,6 +1,8 @@
 package dev.plinth.pagestore.typed;
 
 import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.WriteTransaction;
+import dev.plinth.pagestore.error.DatabaseException;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.Map;
@@ -138,6 +140,9 @@ public final class Entries<K, V> implements Iterable<Map.Entry<K, V>> {
 
         @Override
         public boolean hasNext() {
+            if (!map.bucket.transaction().isOpen()) {
+                throw new DatabaseException.TransactionClosed();
+            }
             while (ahead == null && !hasEnded) {
                 byte[] key = step() ? cursor.keyBytes() : null;
                 if (key == null || Arrays.compareUnsigned(key, start) < 0 || !isBelowEnd(key)) {
@@ -167,8 +172,10 @@ public final class Entries<K, V> implements Iterable<Map.Entry<K, V>> {
                 throw new NoSuchElementException();
             }
             ahead = null;
-            removable = entry.getKey();
-            return Map.entry(map.keys.decode(entry.getKey()), map.values.decode(entry.getValue()));
+            byte[] key = entry.getKey();
+            // The decoder may give its array to the caller, who may change it.
+            removable = map.bucket.transaction() instanceof WriteTransaction ? key.clone() : key;
+            return Map.entry(map.keys.decode(key), map.values.decode(entry.getValue()));
         }
 
         @Override

@@ -219,6 +219,36 @@ class BucketMapTest {
     }
 
     @Test
+    void iteratorThatHasReadAheadThrowsAfterItsTransaction() {
+        try (Database database = open()) {
+            Iterator<Map.Entry<String, Long>> late =
+                    database.updateAndGet(transaction -> {
+                        counts(transaction).put("a", 1L);
+                        var entries = counts(transaction).entries().iterator();
+                        assertThat(entries.hasNext()).isTrue();
+                        return entries;
+                    });
+            assertThatThrownBy(late::next).isInstanceOf(DatabaseException.TransactionClosed.class);
+        }
+    }
+
+    @Test
+    void iteratorRemovesItsEntryAfterTheCallerHasChangedTheKey() {
+        try (Database database = open();
+                WriteTransaction transaction = database.beginWrite()) {
+            BucketMap<byte[], Long> map = BucketMap.open(transaction, "m", Codec.BYTES, Codec.LONG);
+            map.put(OUTER, 1L);
+            Iterator<Map.Entry<byte[], Long>> entries = map.entries().iterator();
+            byte[] key = entries.next().getKey();
+            key[0] = INNER[0];
+            map.put(key, 2L);
+            entries.remove();
+            assertThat(map.get(OUTER)).isNull();
+            assertThat(map.get(INNER)).isEqualTo(2L);
+        }
+    }
+
+    @Test
     void updateAndGetReturnsTheResultOfWhatItHasCommitted() {
         Path file = folder.resolve("db");
         try (Database database = Database.open(file)) {
