@@ -66,10 +66,12 @@ final class ReaderRegistry {
      */
     int claim(long txid) {
         Check.that(txid >= 0, "a reader of transaction %d", txid);
-        int start = (int) Thread.currentThread().threadId() * 7 & (SLOTS_PER_CHUNK - 1);
+        int spread = (int) Thread.currentThread().threadId() * 7 & Integer.MAX_VALUE;
         while (true) {
             long[][] current = chunks;
             int slots = current.length * SLOTS_PER_CHUNK;
+            // The usual single chunk needs no division.
+            int start = current.length == 1 ? spread & (SLOTS_PER_CHUNK - 1) : spread % slots;
             for (int i = 0; i < slots; i++) {
                 int slot = start + i < slots ? start + i : start + i - slots;
                 long[] chunk = current[slot / SLOTS_PER_CHUNK];
