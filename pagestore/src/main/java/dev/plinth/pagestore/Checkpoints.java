@@ -107,7 +107,7 @@ final class Checkpoints {
             }
             readers.set(slot, current.state.txid());
         }
-        return database.started(current.state, slot, false);
+        return database.started(current.state, slot, null);
     }
 
     TransferCopy beginTransfer(String kind) {

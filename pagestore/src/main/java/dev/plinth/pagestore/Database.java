@@ -57,6 +57,10 @@ public final class Database implements AutoCloseable {
 
     private volatile CommittedState state;
     private volatile boolean open = true;
+
+    /** Whether the file is closed. That happens after {@link #open} ends and the readers leave. */
+    private volatile boolean isClosed;
+
     private volatile boolean hasOldCaller;
     private volatile @Nullable Throwable failure;
 
@@ -167,10 +171,10 @@ public final class Database implements AutoCloseable {
 
     /** Begins reading the current state. Never waits. */
     public ReadTransaction beginRead() {
-        return beginRead(false);
+        return beginRead(null);
     }
 
-    private ReadTransaction beginRead(boolean confined) {
+    private ReadTransaction beginRead(@Nullable Thread owner) {
         CommittedState current = state;
         int slot = readers.claim(current.txid());
         // Start over if a commit came in between; ReaderRegistry explains why.
@@ -178,16 +182,16 @@ public final class Database implements AutoCloseable {
             current = state;
             readers.set(slot, current.txid());
         }
-        return started(current, slot, confined);
+        return started(current, slot, owner);
     }
 
-    ReadTransaction started(CommittedState current, int slot, boolean confined) {
+    ReadTransaction started(CommittedState current, int slot, @Nullable Thread owner) {
         if (!open) {
             readers.release(slot);
             throw new DatabaseException.NotOpen();
         }
         readers.begin(slot);
-        return new ReadTransaction(this, current, slot, confined);
+        return new ReadTransaction(this, current, slot, owner);
     }
 
     /**
@@ -206,7 +210,7 @@ public final class Database implements AutoCloseable {
      * Begins writing. Waits for the open write transaction, if there is one.
      *
      * @throws IllegalStateException inside {@link #update}, or if this thread has begun the open
-     *     transaction and it does not end within {@link LockWait#SELF_WAIT_NANOS}
+     *     transaction and nobody commits or ends it within {@link LockWait#SELF_WAIT_NANOS}
      */
     public WriteTransaction beginWrite() {
         if (options.readOnly()) {
@@ -230,7 +234,7 @@ public final class Database implements AutoCloseable {
 
     /** Runs a function in a read transaction, on the calling thread. */
     public <T extends @Nullable Object> T view(Function<ReadTransaction, T> reading) {
-        try (ReadTransaction transaction = beginRead(true)) {
+        try (ReadTransaction transaction = beginRead(Thread.currentThread())) {
             return reading.apply(transaction);
         }
     }
@@ -284,6 +288,11 @@ public final class Database implements AutoCloseable {
     }
 
     // ---------------------------------------------------------------- commit
+
+    /** A commit may be slow, but it ends without the thread that has begun its transaction. */
+    void beginCommit() {
+        writer.takeOver();
+    }
 
     /** Steps 3 to 6 of {@link WriteTransaction#commit}. */
     void persist(WriteTransaction transaction, Meta meta) throws IOException {
@@ -537,13 +546,21 @@ public final class Database implements AutoCloseable {
      * leave.
      */
     void abandon() {
-        if (!open) {
+        open = false;
+        closeFile();
+    }
+
+    private void closeFile() {
+        if (isClosed) {
             return;
         }
-        open = false;
-        commits.close();
-        metaArena.close();
-        pageFile.close();
+        try {
+            commits.close();
+            metaArena.close();
+            pageFile.close();
+        } finally {
+            isClosed = true;
+        }
     }
 
     /**
@@ -557,7 +574,7 @@ public final class Database implements AutoCloseable {
     @Override
     public void close() {
         requireOutsideUpdate();
-        if (open && !readers.awaitOwn(options.lockWait().clock())) {
+        if (!isClosed && !readers.awaitOwn(options.lockWait().clock())) {
             throw new IllegalStateException(
                     path()
                             + ": this thread has begun a read transaction that is still open;"
@@ -572,23 +589,28 @@ public final class Database implements AutoCloseable {
      * thread has begun. For a program that passes them to other threads.
      */
     public void closeAfterReaders() {
+        if (isClosed) {
+            return;
+        }
         writer.acquire();
         try {
-            if (!open) {
-                return;
+            if (open && failure == null) {
+                checkpoint();
             }
-            try {
-                if (failure == null) {
-                    checkpoint();
-                }
-            } finally {
-                open = false;
-                checkpoints.end();
-                readers.awaitNone();
-                commits.close();
-                metaArena.close();
-                pageFile.close();
-            }
+        } finally {
+            open = false;
+            checkpoints.end();
+            // A reader's thread may be waiting to write. It must fail, or its reader never ends.
+            writer.release();
+            closeFileAfterReaders();
+        }
+    }
+
+    private void closeFileAfterReaders() {
+        readers.awaitNone();
+        writer.acquire();
+        try {
+            closeFile();
         } finally {
             writer.release();
         }

@@ -45,7 +45,7 @@ public final class ReadTransaction extends Transaction {
 
     private final CommittedState state;
     private final int slot;
-    private final boolean confined;
+    private final @Nullable Thread owner;
 
     /** Null until the first slice, so that most transactions end without taking its lock. */
     private volatile @Nullable TransactionMemory memory;
@@ -56,11 +56,11 @@ public final class ReadTransaction extends Transaction {
      */
     private boolean open = true;
 
-    ReadTransaction(Database database, CommittedState state, int slot, boolean confined) {
+    ReadTransaction(Database database, CommittedState state, int slot, @Nullable Thread owner) {
         super(database);
         this.state = state;
         this.slot = slot;
-        this.confined = confined;
+        this.owner = owner;
     }
 
     @Override
@@ -165,7 +165,7 @@ public final class ReadTransaction extends Transaction {
     TransactionMemory memory() {
         TransactionMemory known = memory;
         if (known == null) {
-            TransactionMemory created = new TransactionMemory(state.mapping(), confined);
+            TransactionMemory created = new TransactionMemory(state.mapping(), owner);
             known = MEMORY.compareAndSet(this, null, created) ? created : memory;
         }
         // If another thread has ended the transaction without seeing the memory, we see that here.
@@ -175,13 +175,23 @@ public final class ReadTransaction extends Transaction {
         return known;
     }
 
-    /** Ends the transaction. Ending it twice does nothing. */
+    /**
+     * Ends the transaction. Ending it twice does nothing. If the JVM cannot invalidate its
+     * segments, because they belong to another thread or a channel is writing one, this throws and
+     * the transaction stays open.
+     */
     @Override
     public void close() {
         if (OPEN.compareAndSet(this, true, false)) {
             TransactionMemory used = memory;
             if (used != null) {
-                used.close();
+                try {
+                    used.close();
+                } catch (IllegalStateException | WrongThreadException e) {
+                    // The segments still need their pages, so a later call must free the slot.
+                    OPEN.setVolatile(this, true);
+                    throw e;
+                }
             }
             database.endRead(slot);
         }

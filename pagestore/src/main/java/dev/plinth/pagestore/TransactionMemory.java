@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class TransactionMemory {
     private final Mapping mapping;
-    private final boolean confined;
+    private final @Nullable Thread owner;
     private @Nullable Arena scope;
     private volatile @Nullable MemorySegment bytes;
     private boolean closed;
@@ -21,12 +21,13 @@ final class TransactionMemory {
     /**
      * Creates the memory of one transaction.
      *
-     * @param confined whether only one thread uses and ends the transaction. Closing a confined
-     *     scope is free; closing a shared one takes a handshake with all threads
+     * @param owner the thread that will end the transaction, if that is known. If it asks for the
+     *     first slice, the scope is confined to it. Closing a confined scope is free; closing a
+     *     shared one takes a handshake with all threads
      */
-    TransactionMemory(Mapping mapping, boolean confined) {
+    TransactionMemory(Mapping mapping, @Nullable Thread owner) {
         this.mapping = mapping;
-        this.confined = confined;
+        this.owner = owner;
     }
 
     MemorySegment slice(long offset, long length) {
@@ -40,7 +41,8 @@ final class TransactionMemory {
         }
         MemorySegment known = bytes;
         if (known == null) {
-            Arena arena = confined ? Arena.ofConfined() : Arena.ofShared();
+            Arena arena =
+                    Thread.currentThread().equals(owner) ? Arena.ofConfined() : Arena.ofShared();
             known = mapping.segment(arena);
             scope = arena;
             bytes = known;
@@ -49,10 +51,10 @@ final class TransactionMemory {
     }
 
     synchronized void close() {
-        closed = true;
         if (scope != null) {
             scope.close();
             scope = null;
         }
+        closed = true;
     }
 }

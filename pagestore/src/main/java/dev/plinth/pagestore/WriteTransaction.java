@@ -87,7 +87,7 @@ public final class WriteTransaction extends Transaction {
         this.space = new NodeSpace(base.pages(), commits.arena(), counters, commits.followsBbolt());
         this.rootTree =
                 BucketTree.at(base.pages(), space, base.meta().root(), base.meta().rootSequence());
-        this.memory = new TransactionMemory(base.mapping(), false);
+        this.memory = new TransactionMemory(base.mapping(), null);
         this.root = new Bucket(this, rootTree);
     }
 
@@ -252,6 +252,7 @@ public final class WriteTransaction extends Transaction {
         if (managed) {
             throw new IllegalStateException("managed tx commit not allowed");
         }
+        database.beginCommit();
         Meta meta;
         try {
             meta = preparePages();

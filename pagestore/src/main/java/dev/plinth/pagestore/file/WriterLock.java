@@ -18,7 +18,7 @@ public final class WriterLock {
     private final Path path;
     private final Clock clock;
 
-    /** The thread that has acquired the lock. It may have passed its transaction on. */
+    /** The thread that has acquired or taken over the lock. It may have passed it on. */
     private volatile @Nullable Thread acquirer;
 
     /** Whether only {@link #acquirer} can release the lock. Only that thread reads this. */
@@ -74,6 +74,14 @@ public final class WriterLock {
     /** Takes the lock if it is free. The caller must release it without acquiring it again. */
     public boolean tryAcquire() {
         return permit.tryAcquire();
+    }
+
+    /**
+     * Declares that this thread now has the lock, so that the thread which has acquired it waits
+     * without a time limit.
+     */
+    public void takeOver() {
+        acquirer = Thread.currentThread();
     }
 
     /** Declares that only this thread, which has acquired the lock, will release it. */

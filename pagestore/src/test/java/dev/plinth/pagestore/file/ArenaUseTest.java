@@ -54,6 +54,30 @@ class ArenaUseTest {
         }
     }
 
+    @Test
+    void viewEndsWhateverOtherThreadsHaveDoneWithIt(@TempDir Path folder) {
+        try (Database database = Database.open(folder.resolve("db"))) {
+            database.update(transaction -> transaction.createBucket(KEY).put(KEY, KEY));
+            MemorySegment foreign =
+                    database.view(transaction ->
+                            CompletableFuture.supplyAsync(() -> segment(transaction)).join());
+            assertThatThrownBy(() -> firstByte(foreign)).isInstanceOf(IllegalStateException.class);
+
+            MemorySegment own =
+                    database.view(transaction -> {
+                        MemorySegment value = segment(transaction);
+                        assertThatThrownBy(CompletableFuture.runAsync(transaction::close)::join)
+                                .hasCauseInstanceOf(WrongThreadException.class);
+                        return value;
+                    });
+            assertThatThrownBy(() -> firstByte(own)).isInstanceOf(IllegalStateException.class);
+        }
+    }
+
+    private static MemorySegment segment(Transaction transaction) {
+        return Objects.requireNonNull(readCopies(transaction).get(KEY));
+    }
+
     private static int firstByte(MemorySegment segment) {
         return segment.get(ValueLayout.JAVA_BYTE, 0);
     }

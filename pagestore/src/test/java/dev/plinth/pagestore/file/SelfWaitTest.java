@@ -9,6 +9,7 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.format.ValueSource;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.pagestore.options.Options;
@@ -16,6 +17,7 @@ import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.LinuxDisk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -191,6 +193,59 @@ class SelfWaitTest {
             assertThat(reader.bucket(NAME)).isNull();
             // The checkpoint's reader stays, and must not count as this thread's.
             assertThat(database.checkpoint().advanced()).isTrue();
+        }
+    }
+
+    @Test
+    void readerIsNotBlockedByACloseThatWaitsForIt() {
+        Database database = open();
+        CompletableFuture<Void> closed;
+        try (ReadTransaction reader = database.beginRead()) {
+            closed = CompletableFuture.runAsync(database::close);
+            assertThatThrownBy(
+                            () -> {
+                                while (!closed.isDone()) {
+                                    database.beginRead().close();
+                                }
+                            })
+                    .isInstanceOf(DatabaseException.NotOpen.class);
+            assertThatThrownBy(database::beginWrite).isInstanceOf(DatabaseException.NotOpen.class);
+            assertThatIllegalStateException().isThrownBy(database::close);
+            assertThat(reader.bucket(NAME)).isNull();
+        }
+        database.close();
+        open().close();
+        closed.join();
+    }
+
+    @Test
+    void slowCommitOnAnotherThreadIsNoMistake() {
+        Thread waiter = Thread.currentThread();
+        CompletableFuture<Boolean> committing = new CompletableFuture<>();
+        ValueSource slow =
+                new ValueSource() {
+                    @Override
+                    public int length(int number) {
+                        return 1;
+                    }
+
+                    @Override
+                    public void copyTo(int number, MemorySegment target, long offset) {
+                        committing.complete(true);
+                        while (waiter.isAlive() && waiter.getState() != Thread.State.WAITING) {
+                            Thread.onSpinWait();
+                        }
+                    }
+                };
+        try (Database database = open()) {
+            WriteTransaction first = database.beginWrite();
+            first.append(first.createBucket(NAME), NAME, slow, 0);
+            CompletableFuture<Void> committed = CompletableFuture.runAsync(first::commit);
+            while (!committing.isDone()) {
+                Thread.onSpinWait(); // a join would look like the wait for the lock
+            }
+            database.update(second -> assertThat(second.bucket(NAME)).isNotNull());
+            committed.join();
         }
     }
 
