@@ -241,7 +241,7 @@ class SelfWaitTest {
             WriteTransaction first = database.beginWrite();
             first.append(first.createBucket(NAME), NAME, slow, 0);
             CompletableFuture<Void> committed = CompletableFuture.runAsync(first::commit);
-            while (!committing.isDone()) {
+            while (!committing.isDone() && !waiter.isInterrupted()) {
                 Thread.onSpinWait(); // a join would look like the wait for the lock
             }
             database.update(second -> assertThat(second.bucket(NAME)).isNotNull());
