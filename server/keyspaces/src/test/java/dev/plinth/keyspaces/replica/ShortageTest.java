@@ -162,8 +162,11 @@ class ShortageTest extends OnSmallDisks {
 
     @Test
     void reserveOfTheDisk() throws Exception {
-        fill(12);
-        leaveFree(99);
+        fill(54);
+        // On a short disk the replica cuts its log, which could end the shortage at any moment.
+        disk.countOnly(store.replica().opened().around().dir().database());
+        // With half of the reserve gone, no keyspace may grow, whatever its size.
+        leaveFree(49);
         // Before any put, as in an idle keyspace.
         assertRefuses(Obstacle.DISK, 503);
         assertThat(put(client, "k", 1)).asString().contains("database space exceeded");

@@ -10,22 +10,27 @@ final class SmallDisk extends ForwardingDisk {
     static final long MIB = 1 << 20;
     private static final long TOTAL_BYTES = 1000 * MIB;
 
-    private final Path folder;
+    private volatile Path counted;
     private volatile long otherBytes;
 
     SmallDisk(Path folder) {
         super(new LinuxDisk());
-        this.folder = folder;
+        this.counted = folder;
+    }
+
+    /** From now on, only this file changes the free space. Call {@link #leaveFree} afterwards. */
+    void countOnly(Path file) {
+        counted = file;
     }
 
     /** Lets other files take all but so much. */
     void leaveFree(long mebibytes) {
-        otherBytes = TOTAL_BYTES - mebibytes * MIB - FolderSize.of(this, folder);
+        otherBytes = TOTAL_BYTES - mebibytes * MIB - FolderSize.of(this, counted);
     }
 
     @Override
     public FileSystemStatus fileSystem(Path path) {
-        long free = TOTAL_BYTES - otherBytes - FolderSize.of(this, folder);
+        long free = TOTAL_BYTES - otherBytes - FolderSize.of(this, counted);
         return new FileSystemStatus(0, 4096, TOTAL_BYTES, free, free, false);
     }
 }
