@@ -382,7 +382,14 @@ public final class Nemesis {
         time.tell(() -> "member " + victim.index() + ": a sync of the database will fail");
         // A checkpoint syncs its pages, then its meta page.
         failSyncTwice(victim, path -> path.endsWith("db"), 2);
-        victim.call(victim.life(), () -> victim.up().backend().forceCommit());
+        victim.call(
+                victim.life(),
+                () -> {
+                    // A paused member runs this later, and its files may have been damaged by then.
+                    if (!victim.isDamageExpected()) {
+                        victim.up().backend().forceCommit();
+                    }
+                });
     }
 
     private void failSyncTwice(SimulatedMember victim, Predicate<Path> isFile, int sync) {
