@@ -106,6 +106,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     private @Nullable Joining joining;
     private @Nullable Supervisor supervisor;
     private boolean isDamageExpected;
+    private boolean isStopping;
     private boolean isJoinInterrupted;
 
     /**
@@ -608,6 +609,13 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
             // then forgets them.
             observer().recordApplied(member.member().appliedIndex());
         }
+        if (isStopping && (isDiskHung || hangNanos > 0)) {
+            // A hanging sync would let time pass for loops that have stopped. Raft's is then always
+            // due, and the run would advance by nanoseconds.
+            hangNanos = 0;
+            ended(End.KILL);
+            throw new EndedException();
+        }
         while (isDiskHung) {
             block(ownLife, time.now() + HUNG_DISK_POLL_NANOS);
         }
@@ -639,10 +647,10 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
             return;
         }
         if (end == End.STOP) {
-            // A hanging sync would let time pass for loops that have stopped. Raft's is then always
-            // due, and the run would advance by nanoseconds.
             hangNanos = 0;
+            isStopping = true;
             run(life, present::stop);
+            isStopping = false;
         }
         if (member != null) {
             ended(end);
