@@ -61,9 +61,15 @@ final class WrongKeys {
         return world.pods.stream()
                 .filter(WrongKeys::knowsOfAlarm)
                 .anyMatch(pod ->
-                        (pod.volumeId == wrongId && !world.hasIntactMajorityWithout(pod))
+                        (isAccused(pod) && !world.hasIntactMajorityWithout(pod))
                                 || (pod.slot.opened().alarms().isActive(AlarmType.CORRUPT, 0)
                                         && needsSnapshotForQuorum(pod)));
+    }
+
+    /** A later strike can replace {@link #wrongId} while all who know of the alarm are down. */
+    private boolean isAccused(SimulatedPod pod) {
+        return pod.volumeId == wrongId
+                || pod.slot.opened().alarms().isActive(AlarmType.CORRUPT, pod.volumeId);
     }
 
     private static boolean needsSnapshotForQuorum(SimulatedPod pod) {
