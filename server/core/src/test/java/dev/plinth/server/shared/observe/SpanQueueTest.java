@@ -21,13 +21,16 @@ class SpanQueueTest {
         final CompletableFuture<Integer> firstBatch = new CompletableFuture<>();
         final CompletableResultCode firstResult = new CompletableResultCode();
         final AtomicLong taken = new AtomicLong();
+        final CompletableFuture<Long> allTaken = new CompletableFuture<>();
 
         @Override
         public CompletableResultCode export(Collection<SpanData> spans) {
             if (firstBatch.complete(spans.size())) {
                 return firstResult;
             }
-            taken.addAndGet(spans.size());
+            if (taken.addAndGet(spans.size()) >= SpanQueue.WAITING_MAX) {
+                allTaken.complete(taken.get());
+            }
             return CompletableResultCode.ofSuccess();
         }
 
@@ -59,9 +62,8 @@ class SpanQueueTest {
             assertThat(log.text()).isEmpty();
 
             collector.firstResult.fail();
-            // The first of these may only join the flush that is running.
-            queue.forceFlush().join(1, MINUTES);
-            queue.forceFlush().join(1, MINUTES);
+            // A flush would not wait for them, because it may only join the one that is running.
+            assertThat(collector.allTaken).succeedsWithin(1, MINUTES);
         }
 
         assertThat(collector.taken).hasValue(SpanQueue.WAITING_MAX);
