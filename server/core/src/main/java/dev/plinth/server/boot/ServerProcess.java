@@ -150,18 +150,9 @@ final class ServerProcess {
         return config;
     }
 
-    /** Returns what must run before the first clients are served. */
-    private Runnable startWarmUp(ServerConfig config) {
-        boolean isRestart = Files.exists(config.identity().dataDir().resolve("member"));
-        if (!WarmUp.isWorthwhile(Runtime.getRuntime().availableProcessors(), isRestart)) {
-            return () -> {};
-        }
-        WarmUp warmUp = WarmUp.start(new SystemClock());
-        return () -> warmUp.finish(log);
-    }
-
     private int serve(ServerConfig config, Extensions extensions) {
-        Runnable beforeServing = startWarmUp(config);
+        WarmUp warmUp = WarmUp.of(config, new SystemClock(), log);
+        warmUp.memberStarts();
         if (config.identity().wasDataDirDefaulted()) {
             log.warn(
                     "'data-dir' was empty; using default",
@@ -172,7 +163,10 @@ final class ServerProcess {
             while (true) {
                 Lifecycle lifecycle =
                         new Lifecycle(
-                                log, environment.getOrDefault("NOTIFY_SOCKET", ""), beforeServing);
+                                log,
+                                environment.getOrDefault("NOTIFY_SOCKET", ""),
+                                warmUp::beforeServing,
+                                warmUp.warmth());
                 lifecycle.starting();
 
                 var _ = lifecycle.serving().thenRun(WarmUp::describeMessages);

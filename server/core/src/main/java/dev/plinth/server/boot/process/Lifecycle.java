@@ -5,6 +5,7 @@ import dev.plinth.server.boot.formation.JoinedCluster;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.lifecycle.Warmth;
 import dev.plinth.server.shared.observe.Log;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -28,6 +29,7 @@ public final class Lifecycle {
     private final @Nullable Runnable halt;
 
     private final Runnable beforeServing;
+    private final Warmth warmth;
     private final Consumer<SocketLoops> onServing;
     private final CountDownLatch ended = new CountDownLatch(1);
     private final CompletableFuture<Void> serving = new CompletableFuture<>();
@@ -47,11 +49,12 @@ public final class Lifecycle {
      * @param notifySocket where systemd waits until clients are served; empty if it does not
      * @param beforeServing may delay the first clients for a moment
      */
-    public Lifecycle(Log log, String notifySocket, Runnable beforeServing) {
+    public Lifecycle(Log log, String notifySocket, Runnable beforeServing, Warmth warmth) {
         this(
                 log,
                 null,
                 beforeServing,
+                warmth,
                 sockets -> InitDaemon.readyInBackground(notifySocket, sockets, log));
     }
 
@@ -60,16 +63,18 @@ public final class Lifecycle {
      * @param onServing runs when clients are served
      */
     public Lifecycle(Log log, Runnable halt, Consumer<SocketLoops> onServing) {
-        this(log, halt, () -> {}, onServing);
+        this(log, halt, () -> {}, Warmth.warm(), onServing);
     }
 
     private Lifecycle(
             Log log,
             @Nullable Runnable halt,
             Runnable beforeServing,
+            Warmth warmth,
             Consumer<SocketLoops> onServing) {
         this.log = log;
         this.beforeServing = beforeServing;
+        this.warmth = warmth;
         this.halt = halt;
         this.onServing = onServing;
     }
@@ -77,6 +82,11 @@ public final class Lifecycle {
     /** Whether the member has the process to itself, and so may change the JVM's threads. */
     public boolean ownsProcess() {
         return halt == null;
+    }
+
+    /** Whether the process has finished its warm-up. An embedded member has none, and is warm. */
+    public Warmth warmth() {
+        return warmth;
     }
 
     /** Sets what a standalone server does last if an agent fails. It must not take long. */

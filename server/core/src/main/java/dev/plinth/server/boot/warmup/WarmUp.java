@@ -2,14 +2,18 @@ package dev.plinth.server.boot.warmup;
 
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.server.clients.gateway.HttpGateway;
+import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.lifecycle.Warmth;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -29,28 +33,69 @@ public final class WarmUp {
 
     private final Work work;
     private final Duration delayMax;
+    private final boolean isWorthwhileAtStart;
+    private final Log log;
+    private final Warmth warmth = Warmth.cold();
+    private final AtomicBoolean hasBegun = new AtomicBoolean();
     private final CountDownLatch ended = new CountDownLatch(1);
-    private volatile boolean isWanted = true;
     private volatile String outcome = "cut short";
 
-    WarmUp(Work work, Duration delayMax) {
+    WarmUp(Work work, Duration delayMax, boolean isWorthwhileAtStart, Log log) {
         this.work = work;
         this.delayMax = delayMax;
+        this.isWorthwhileAtStart = isWorthwhileAtStart;
+        this.log = log;
+    }
+
+    /** The warm-up of this process. Nothing runs yet. */
+    public static WarmUp of(ServerConfig config, Clock clock, Log log) {
+        // It needs a core that would be idle. A restart keeps two busy, with reading the files and
+        // compiling the code for that, and clients are waiting for its end.
+        boolean isRestart = Files.exists(config.identity().dataDir().resolve("member"));
+        boolean hasIdleCore = Runtime.getRuntime().availableProcessors() >= (isRestart ? 4 : 2);
+        WarmUp warmUp =
+                new WarmUp(
+                        isWanted -> callScratchMember(clock, isWanted),
+                        DELAY_MAX,
+                        hasIdleCore,
+                        log);
+        if (!config.warmsUp()) {
+            warmUp.warmth.markWarm();
+        }
+        return warmUp;
+    }
+
+    public Warmth warmth() {
+        return warmth;
     }
 
     /**
-     * Whether a warm-up is worth its processor time, which is as much as that of the whole rest of
-     * the start. It needs a core that would be idle. A restart keeps two busy, with reading the
-     * files and compiling the code for that, and clients are waiting for its end.
+     * Warms up fully, and returns when the process is warm, which is after {@code limit} at the
+     * latest. It needs neither the member's ports nor its files.
      */
-    public static boolean isWorthwhile(int cores, boolean isRestart) {
-        return cores >= (isRestart ? 4 : 2);
+    public void runToEnd(Duration limit) {
+        begin();
+        finish(limit);
     }
 
-    public static WarmUp start(Clock clock) {
-        WarmUp warmUp = new WarmUp(isWanted -> callScratchMember(clock, isWanted), DELAY_MAX);
-        threads().newThread(warmUp::run).start();
-        return warmUp;
+    /** Call this before the member opens its files. */
+    public void memberStarts() {
+        if (isWorthwhileAtStart) {
+            begin();
+        } else {
+            warmth.markWarm();
+        }
+    }
+
+    /** Call this before the member accepts clients. Gives the warm-up a moment to end. */
+    public void beforeServing() {
+        finish(delayMax);
+    }
+
+    private void begin() {
+        if (!warmth.isWarm() && hasBegun.compareAndSet(false, true)) {
+            threads().newThread(this::run).start();
+        }
     }
 
     /**
@@ -78,11 +123,10 @@ public final class WarmUp {
         HttpGateway.warmUp();
     }
 
-    /** Does the work on the calling thread. */
-    void run() {
+    private void run() {
         try {
-            work.run(() -> isWanted);
-            if (isWanted) {
+            work.run(() -> !warmth.isWarm());
+            if (!warmth.isWarm()) {
                 outcome = "complete";
             }
         } catch (StartException | IOException | RuntimeException | LinkageError e) {
@@ -90,18 +134,21 @@ public final class WarmUp {
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         } finally {
+            warmth.markWarm();
             ended.countDown();
         }
     }
 
-    /** Gives {@link #run} a moment to end, and cuts it short after that. */
-    public void finish(Log log) {
+    private void finish(Duration limit) {
+        if (!hasBegun.get()) {
+            return;
+        }
         try {
-            boolean _ = ended.await(delayMax.toNanos(), TimeUnit.NANOSECONDS);
+            boolean _ = ended.await(limit.toNanos(), TimeUnit.NANOSECONDS);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
-        isWanted = false;
+        warmth.markWarm();
         log.debug("ended the warm-up", "outcome", outcome);
     }
 }

@@ -392,6 +392,10 @@ public final class FlagTable {
                 "Most bytes of memory for all reads, watches and writes together. auto means"
                         + " up to half of the heap. 0 means no limit, also for keys and leases.");
         bool(
+                "warm-up",
+                "true",
+                "After a start, get the code compiled with calls to a scratch member in memory.");
+        bool(
                 "fairness",
                 "true",
                 "Share the member by cost between keyspaces, then users or certificates, then"

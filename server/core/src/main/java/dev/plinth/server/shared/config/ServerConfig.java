@@ -36,6 +36,11 @@ public record ServerConfig(
         boolean isCompatFixed,
         FeatureGates gates,
         FlagValues flags) {
+    /** Whether a standalone server warms up. */
+    public boolean warmsUp() {
+        return flags.bool("warm-up");
+    }
+
     /** Returns these settings with other initial members and another cluster token. */
     public ServerConfig withInitial(InitialCluster initial, String token) {
         return with(initial, token, cluster.forceNewCluster());

@@ -1,4 +1,4 @@
-/** How a part refuses to start, and the order in which the running parts stop. */
+/** How a part refuses to start, when the process is warm, and in which order the parts stop. */
 @NullMarked
 package dev.plinth.server.shared.lifecycle;
 

@@ -2,9 +2,13 @@ package dev.plinth.server.boot.warmup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.shared.config.ConfigRules;
+import dev.plinth.server.shared.config.FlagParser;
+import dev.plinth.server.shared.config.FlagTable;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.LogLevel;
 import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.walio.io.SystemClock;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -34,9 +38,10 @@ class WarmUpTest {
 
     @Test
     void theMemberWaitsUntilItIsComplete() {
-        WarmUp warmUp = new WarmUp(_ -> {}, FOREVER);
-        Thread.ofPlatform().start(warmUp::run);
-        warmUp.finish(log);
+        WarmUp warmUp = new WarmUp(_ -> {}, FOREVER, true, log);
+        warmUp.memberStarts();
+        warmUp.beforeServing();
+        assertThat(warmUp.warmth().isWarm()).isTrue();
         assertThat(logged()).contains("\"outcome\":\"complete\"");
     }
 
@@ -50,16 +55,17 @@ class WarmUpTest {
                             isWanted.complete(wanted);
                             released.await();
                         },
-                        Duration.ofMillis(1));
-        Thread thread = Thread.ofPlatform().start(warmUp::run);
+                        Duration.ofMillis(1),
+                        true,
+                        log);
+        warmUp.memberStarts();
         try {
             assertThat(isWanted.get().getAsBoolean()).isTrue();
-            warmUp.finish(log);
+            warmUp.beforeServing();
             assertThat(isWanted.get().getAsBoolean()).isFalse();
             assertThat(logged()).contains("\"outcome\":\"cut short\"");
         } finally {
             released.countDown();
-            thread.join();
         }
     }
 
@@ -70,10 +76,26 @@ class WarmUpTest {
                         _ -> {
                             throw new IOException("no files in memory");
                         },
-                        FOREVER);
-        warmUp.run();
-        warmUp.finish(log);
+                        FOREVER,
+                        false,
+                        log);
+        warmUp.runToEnd(FOREVER);
+        assertThat(warmUp.warmth().isWarm()).isTrue();
         assertThat(logged()).contains("failed: java.io.IOException: no files in memory");
+    }
+
+    @Test
+    void withoutTheFlagTheProcessIsWarmAtOnce() throws Exception {
+        assertThat(warmUp().warmth().isWarm()).isFalse();
+        assertThat(warmUp("--warm-up=false").warmth().isWarm()).isTrue();
+    }
+
+    private WarmUp warmUp(String... flags) throws Exception {
+        FlagParser parser = new FlagParser(FlagTable.standard());
+        return WarmUp.of(
+                ConfigRules.conclude(parser.parse(List.of(flags)).values()),
+                new SystemClock(),
+                log);
     }
 
     private String logged() {
