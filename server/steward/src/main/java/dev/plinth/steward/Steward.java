@@ -262,7 +262,9 @@ public final class Steward implements Agent {
                         : open.required(claimed, here, askedAt);
         List<String> urls = Stream.concat(here.otherUrls().stream(), moreUrls.stream()).toList();
         then(
-                Reports.ask(peers, urls),
+                here.own().is(Report.Flag.DAMAGED)
+                        ? Reports.askWithLaterMembers(peers, urls, here.own())
+                        : Reports.ask(peers, urls),
                 reports -> {
                     Survey survey = new Survey(here, hasQuorum, index, reports);
                     if (claimed != null

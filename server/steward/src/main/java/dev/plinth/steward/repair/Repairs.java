@@ -82,6 +82,12 @@ public final class Repairs implements Duty {
     /** The request that the last decided step is for. */
     private RepairRules.@Nullable Request served;
 
+    /**
+     * Whether the last step was for a request, and has failed. The others ask again at once, so
+     * this member's own repair would otherwise wait for good, although it may be what they need.
+     */
+    private boolean isOwnTurn;
+
     private boolean wantsVote;
     private long restartAt;
     private long surveyAt;
@@ -272,6 +278,12 @@ public final class Repairs implements Duty {
     public Step decide(Survey survey, long now) {
         served = null;
         forgetDebts(survey);
+        if (isOwnTurn) {
+            Step own = ownStep(survey, now);
+            if (!(own instanceof Step.Wait) && new Safety(survey).allows(own)) {
+                return own;
+            }
+        }
         for (RepairRules.Request request : surveyed) {
             Step step = serve(request, survey);
             if (step != null) {
@@ -279,6 +291,10 @@ public final class Repairs implements Duty {
                 return step;
             }
         }
+        return ownStep(survey, now);
+    }
+
+    private Step ownStep(Survey survey, long now) {
         if (damage.text() != null) {
             return restart(survey, now);
         }
@@ -362,6 +378,7 @@ public final class Repairs implements Duty {
     @Override
     public void refused(String reason, long now) {
         waits(reason, now);
+        isOwnTurn = served != null;
         if (served != null) {
             respond(served, 503, reason);
         }
@@ -370,6 +387,7 @@ public final class Repairs implements Duty {
     @Override
     public void ended(Step step, Outcome outcome, Situation here, long now) {
         RepairRules.Request request = served;
+        isOwnTurn = request != null && !outcome.hasSucceeded();
         if (step instanceof Step.Restart) {
             restartAt = Long.MAX_VALUE;
         }
@@ -393,7 +411,6 @@ public final class Repairs implements Duty {
     }
 
     private void grant(RepairRules.Request request, Situation here) {
-
         String clusterId = MemberIds.text(here.own().clusterId());
         respond(request, new Peers.Response(200, MemberJson.writeList(here.members()), clusterId));
     }

@@ -43,7 +43,7 @@ public record Safety(Survey survey) {
         String objection =
                 switch (step) {
                     case Step.Remove(ClusterMember member, _) -> againstRemoval(member);
-                    case Step.Restart() -> againstRepair(newestView(), here().selfId());
+                    case Step.Restart() -> againstRepair(survey.newestView(), here().selfId());
                     case Step.Stop() -> againstStop();
                     case Step.AddLearner _ -> againstLearner(here().own(), 0);
                     case Step.Promote(ClusterMember learner) -> againstPromotion(learner);
@@ -135,7 +135,8 @@ public record Safety(Survey survey) {
     public boolean awaitsMembers(Step step) {
         Stream<ClusterMember> learner =
                 step instanceof Step.Promote(ClusterMember one) ? Stream.of(one) : Stream.empty();
-        return Stream.concat(here().own().voters().stream(), learner)
+        Report.Running view = step instanceof Step.Restart ? survey.newestView() : here().own();
+        return Stream.concat(view.voters().stream(), learner)
                 .anyMatch(member -> isUp(member) && !hasStored(member));
     }
 
@@ -292,15 +293,6 @@ public record Safety(Survey survey) {
                 .map(flaw)
                 .filter(Objects::nonNull)
                 .collect(Collectors.joining(", "));
-    }
-
-    /** The leader's report if it has all parts, since a stalled member misses later changes. */
-    private Report.Running newestView() {
-        return survey.reports().running().stream()
-                .filter(other -> other.isLeader() && other.learnersMax() > 0)
-                .filter(other -> other.clusterId() == here().own().clusterId())
-                .findFirst()
-                .orElse(here().own());
     }
 
     private Report.@Nullable Running report(ClusterMember member) {

@@ -8,6 +8,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +37,33 @@ public record Reports(Map<String, Report> byUrl) {
                                 .toArray(CompletableFuture<?>[]::new))
                 // The rules name the members that are silent, and TLS logs its own failures.
                 .handle((_, _) -> new Reports(reports));
+    }
+
+    /**
+     * The same for a member that may have stalled. It then knows of no later member, so it also
+     * asks those that the others list.
+     */
+    public static CompletableFuture<Reports> askWithLaterMembers(
+            Peers peers, Collection<String> urls, Report.Running own) {
+        return ask(peers, urls)
+                .thenCompose(first -> {
+                    List<String> later =
+                            first.running().stream()
+                                    .filter(other -> other.clusterId() == own.clusterId())
+                                    .flatMap(other -> other.members().stream())
+                                    .filter(member -> member.id() != own.memberId())
+                                    .filter(member -> !own.removed().contains(member.id()))
+                                    .flatMap(member -> member.peerUrls().stream())
+                                    .filter(url -> !urls.contains(url))
+                                    .toList();
+                    return ask(peers, later).thenApply(first::and);
+                });
+    }
+
+    private Reports and(Reports more) {
+        Map<String, Report> all = new TreeMap<>(byUrl);
+        all.putAll(more.byUrl);
+        return new Reports(all);
     }
 
     private static CompletableFuture<Report> ask(Peers peers, String url) {

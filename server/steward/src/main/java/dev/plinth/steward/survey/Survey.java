@@ -1,5 +1,6 @@
 package dev.plinth.steward.survey;
 
+import dev.plinth.server.state.cluster.ClusterMember;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.stream.Stream;
@@ -16,9 +17,29 @@ import java.util.stream.Stream;
  */
 public record Survey(Situation here, boolean hasQuorum, long recentIndex, Reports reports) {
 
-    /** The reports of the other members, sorted by id so that a reason does not waver. */
+    /** The leader's report if it has all parts, since a stalled member misses later changes. */
+    public Report.Running newestView() {
+        return reports.running().stream()
+                .filter(other -> other.isLeader() && other.learnersMax() > 0)
+                .filter(other -> other.clusterId() == here.own().clusterId())
+                .findFirst()
+                .orElse(here.own());
+    }
+
+    /** The members that this one knows and, if it may have stalled, those that were added since. */
+    private Stream<ClusterMember> members() {
+        Report.Running view = here.own().is(Report.Flag.DAMAGED) ? newestView() : here.own();
+        return Stream.concat(
+                here.members().stream(),
+                view.members().stream().filter(each -> here.member(each.id()) == null));
+    }
+
+    /** The reports of the other members, in a fixed order so that a reason does not waver. */
     public Stream<Report.Running> others() {
-        return here.others().stream().map(reports::of).filter(Objects::nonNull);
+        return members()
+                .filter(each -> each.id() != here.selfId())
+                .map(reports::of)
+                .filter(Objects::nonNull);
     }
 
     /** The highest index that any member knows to be committed. */
@@ -29,7 +50,7 @@ public record Survey(Situation here, boolean hasQuorum, long recentIndex, Report
     /** An index that no member has stored or committed yet, as far as this survey knows. */
     public long nextIndex() {
         return 1
-                + here.members().stream()
+                + members()
                         .flatMapToLong(each -> storedIndex(each.id()).stream())
                         .reduce(committedIndex(), Math::max);
     }
