@@ -125,7 +125,12 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     private final List<Runnable> held = new ArrayList<>();
 
     private long hangNanos;
-    private boolean isHanging;
+
+    /**
+     * The process whose sync hangs. That call may still be on the stack after the process's end.
+     */
+    private int hangingLife;
+
     private boolean isDiskHung;
     private int blockedLoops;
     private long slowUntil;
@@ -595,6 +600,11 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
             while (life == ownLife && time.now() < pausedUntil) {
                 time.passUntil(pausedUntil);
             }
+        } catch (Violation e) {
+            throw e;
+        } catch (RuntimeException e) {
+            // Another event has thrown it. It must neither end this member nor get lost with it.
+            throw new Violation("simulator", e);
         } finally {
             blockedLoops--;
         }
@@ -619,18 +629,15 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         while (isDiskHung) {
             block(ownLife, time.now() + HUNG_DISK_POLL_NANOS);
         }
-        if (hangNanos == 0 || isHanging) {
+        if (hangNanos == 0 || hangingLife == ownLife) {
             return;
         }
         long until = time.now() + hangNanos;
         hangNanos = 0;
-        isHanging = true;
+        hangingLife = ownLife;
         time.tell(() -> "member %d: a sync hangs until %.3f".formatted(index, until / 1e9));
-        try {
-            block(ownLife, until);
-        } finally {
-            isHanging = false;
-        }
+        block(ownLife, until);
+        hangingLife = 0;
         time.tell(() -> "member " + index + ": the sync goes on");
     }
 

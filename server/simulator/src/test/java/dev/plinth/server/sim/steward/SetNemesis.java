@@ -136,7 +136,6 @@ final class SetNemesis implements Kubernetes.Api {
     }
 
     void damage(SimulatedPod victim) {
-
         DataDir dir = victim.slot.up().opened().around().dir();
         int kind = random.nextInt(6);
         if (kind < 2) {

@@ -62,6 +62,7 @@ final class SimulatedPeerPorts {
             Runnable arrival =
                     () -> {
                         StepCheck.Sighting truth = world.steps.truthOf(to);
+                        world.wrongKeys.reports(to);
                         Consumer<Peers.Response> succeed =
                                 response ->
                                         deliver.accept(() -> {

@@ -303,6 +303,7 @@ public final class StewardSimulation {
                             return member != null
                                     && member.isLearner() == pod.isReplica()
                                     && pod.slot.isUp()
+                                    && pod.slot.isAwake()
                                     && !pod.disk.hangs()
                                     && !pod.knowsOfDamage();
                         });

@@ -4,19 +4,21 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.pagestore.error.DatabaseException;
-import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.ReplicationState;
-import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.replication.consensus.ApplyLoop.EntryApplier;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.server.state.apply.AlarmStore;
-import java.util.Collections;
+import dev.plinth.server.state.cluster.ClusterMember;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /**
- * Gives one member wrong keys that no checksum shows, and raises the alarm CORRUPT as a comparison
- * of the members would.
+ * Raises the alarm CORRUPT as a comparison of the members would, and takes each member that it
+ * suspects to have wrong keys that no checksum shows.
  *
  * <p>A record in the member's database stands for the wrong keys, so a snapshot carries it along
  * while the clients' history can still be checked. The record appears with the alarm, because
@@ -27,8 +29,11 @@ final class WrongKeys {
 
     private final StewardSimulation world;
 
-    /** The member with the wrong keys; 0 before the first alarm. */
-    private long wrongId;
+    /** The voters that have had no name during this alarm, and so may get a suspect's snapshot. */
+    private final Set<Long> newVoters = new HashSet<>();
+
+    /** The highest index after which a member was seen to have no alarm. */
+    private long disarmedIndex;
 
     WrongKeys(StewardSimulation world) {
         this.world = world;
@@ -43,9 +48,9 @@ final class WrongKeys {
         if (!victim.slot.isUp() || isRaised()) {
             return;
         }
-        wrongId = victim.slot.memberId();
         world.time.tell(() -> victim.name + ": has wrong keys" + (isNamed ? "" : ", unnamed"));
-        victim.alarm(AlarmRequest.AlarmAction.ACTIVATE, AlarmType.CORRUPT, isNamed ? wrongId : 0);
+        long named = isNamed ? victim.slot.memberId() : 0;
+        victim.alarm(AlarmRequest.AlarmAction.ACTIVATE, AlarmType.CORRUPT, named);
     }
 
     boolean isRaised() {
@@ -53,105 +58,107 @@ final class WrongKeys {
     }
 
     /**
-     * Whether the alarm still stands at the member with the wrong keys, and the others are no
-     * majority. That member may then lead, and nobody can disarm the alarm without its snapshot. An
-     * alarm that names nobody can put any leader into that state.
+     * Whether a suspect leads, and the quorum needs a voter that lacks its snapshot. Nobody can
+     * even disarm the alarm then.
      */
     boolean needsOperator() {
         return world.pods.stream()
-                .filter(WrongKeys::knowsOfAlarm)
                 .anyMatch(pod ->
-                        (isAccused(pod) && !world.hasIntactMajorityWithout(pod))
-                                || (pod.slot.opened().alarms().isActive(AlarmType.CORRUPT, 0)
-                                        && needsSnapshotForQuorum(pod)));
+                        pod.slot.isLeader()
+                                && pod.slot.opened().alarms().suspects(pod.volumeId)
+                                && needsSnapshotForQuorum(pod));
     }
 
-    /** A later strike can replace {@link #wrongId} while all who know of the alarm are down. */
-    private boolean isAccused(SimulatedPod pod) {
-        return pod.volumeId == wrongId
-                || pod.slot.opened().alarms().isActive(AlarmType.CORRUPT, pod.volumeId);
-    }
-
-    private static boolean needsSnapshotForQuorum(SimulatedPod pod) {
-        List<ReplicationState> voters =
-                pod.slot.member().progress().values().stream()
-                        .filter(progress -> !progress.learner())
-                        .map(ProgressStatus::state)
+    private boolean needsSnapshotForQuorum(SimulatedPod leader) {
+        // A leader keeps the last state of a voter that is down.
+        List<ReplicationState> running =
+                world.pods.stream()
+                        .filter(pod -> pod.slot.isUp())
+                        .map(pod -> leader.slot.member().progress().get(pod.volumeId))
+                        .filter(progress -> progress != null && !progress.learner())
+                        .map(progress -> progress.state())
                         .toList();
-        return voters.contains(ReplicationState.SNAPSHOT)
-                && 2 * Collections.frequency(voters, ReplicationState.REPLICATE) <= voters.size();
+        long following = running.stream().filter(ReplicationState.REPLICATE::equals).count();
+        return running.contains(ReplicationState.SNAPSHOT)
+                && 2 * following <= leader.slot.up().view().confState().voters().size();
     }
 
     private static boolean knowsOfAlarm(SimulatedPod pod) {
         return pod.slot.isUp() && pod.slot.opened().alarms().isActive(AlarmType.CORRUPT);
     }
 
-    /** Whether a member has wrong keys, and a pod has applied the alarm for them. */
-    boolean isKnownWrong(SimulatedPod by, long id) {
-        if (id != wrongId || !by.slot.isUp()) {
-            return false;
+    /** Call this when a pod makes its report, from which others learn that an alarm has ended. */
+    void reports(SimulatedPod pod) {
+        if (pod.slot.isUp() && !knowsOfAlarm(pod)) {
+            disarmedIndex = Math.max(disarmedIndex, pod.slot.member().appliedIndex());
         }
-        return hasApplied(by, id) && !isDisarmedAfter(by);
     }
 
-    /** A pod that a damaged page has stalled keeps an alarm that has ended for the others. */
-    private boolean isDisarmedAfter(SimulatedPod stalled) {
-        long applied = stalled.slot.member().appliedIndex();
-        return world.pods.stream()
-                .anyMatch(pod ->
-                        pod.slot.isUp()
-                                && pod.slot.member().appliedIndex() > applied
-                                && !knowsOfAlarm(pod));
-    }
-
-    private static boolean hasApplied(SimulatedPod by, long id) {
-        AlarmStore alarms = by.slot.opened().alarms();
-        return alarms.isActive(AlarmType.CORRUPT, id) || alarms.isActive(AlarmType.CORRUPT, 0);
+    /**
+     * Whether a pod has applied an alarm that suspects a member. One that a damaged page has
+     * stalled keeps an alarm that has ended for the others.
+     */
+    boolean isKnownWrong(SimulatedPod by, long id) {
+        return by.slot.isUp()
+                && by.slot.opened().alarms().suspects(id)
+                && by.slot.member().appliedIndex() >= disarmedIndex;
     }
 
     /** Call this at each start of a member. */
     void attach(SimulatedPod pod) {
-        OpenedMember member = pod.slot.opened();
-        pod.slot
-                .up()
-                .wrapApplier(applier ->
-                        (data, offset, length, isNewer) -> {
-                            boolean wasRaised = member.alarms().isActive(AlarmType.CORRUPT);
-                            applier.apply(data, offset, length, isNewer);
-                            boolean isRaised = member.alarms().isActive(AlarmType.CORRUPT);
-                            if (isRaised
-                                    && !wasRaised
-                                    && pod.slot.memberId() == wrongId
-                                    && hasApplied(pod, wrongId)) {
-                                member.backend()
-                                        .get()
-                                        .put(
-                                                SchemaBucket.CLUSTER,
-                                                KEY,
-                                                Long.toString(wrongId).getBytes(US_ASCII));
-                            } else if (wasRaised && !isRaised) {
-                                member.backend().get().delete(SchemaBucket.CLUSTER, KEY);
-                            }
-                            if (isRaised) {
-                                // The network then takes a snapshot that is refused for a failed
-                                // transfer.
-                                pod.slot.expectDamage();
-                            }
-                        });
+        pod.slot.up().wrapApplier(applier -> withRecord(pod, applier));
+    }
+
+    private static EntryApplier withRecord(SimulatedPod pod, EntryApplier applier) {
+        AlarmStore alarms = pod.slot.opened().alarms();
+        long id = pod.slot.memberId();
+        return (data, offset, length, isNewer) -> {
+            boolean wasRaised = alarms.isActive(AlarmType.CORRUPT);
+            boolean wasSuspect = alarms.suspects(id);
+            applier.apply(data, offset, length, isNewer);
+            boolean isRaised = alarms.isActive(AlarmType.CORRUPT);
+            boolean isSuspect = alarms.suspects(id);
+            Backend backend = pod.slot.up().backend();
+            if (isSuspect && !wasSuspect) {
+                backend.put(SchemaBucket.CLUSTER, KEY, Long.toString(id).getBytes(US_ASCII));
+            } else if ((wasSuspect && !isSuspect) || (wasRaised && !isRaised)) {
+                backend.delete(SchemaBucket.CLUSTER, KEY);
+            }
+            if (isRaised) {
+                // The network then takes a snapshot that is refused for a failed transfer.
+                pod.slot.expectDamage();
+            }
+        };
     }
 
     /** Checks that the wrong keys have not spread. Call this often. */
     void look() {
+        if (!isRaised()) {
+            // A member that is down may still have the alarm.
+            world.pods.stream()
+                    .filter(pod -> pod.slot.isUp())
+                    .forEach(pod -> newVoters.remove(pod.volumeId));
+            return;
+        }
+        for (ClusterMember member : world.cluster().list()) {
+            if (!member.isLearner() && member.name().isEmpty()) {
+                newVoters.add(member.id());
+            }
+        }
         for (SimulatedPod pod : world.pods) {
-            if (!knowsOfAlarm(pod)) {
-                continue;
+            if (knowsOfAlarm(pod)) {
+                pod.slot.expectDamage();
+                // A read that meets a damaged page writes a mark, and a fault may end the member.
+                pod.slot.run(pod.slot.life(), () -> requireOwnKeys(pod));
             }
-            pod.slot.expectDamage();
-            long origin = origin(pod);
-            if (origin != 0 && origin != pod.slot.memberId()) {
-                throw new Violation(
-                        "wrong keys", "%s has got the keys of %x".formatted(pod.name, origin));
-            }
+        }
+    }
+
+    private void requireOwnKeys(SimulatedPod pod) {
+        long origin = origin(pod);
+        if (origin != 0 && origin != pod.volumeId && !newVoters.contains(pod.volumeId)) {
+            throw new Violation(
+                    "wrong keys", "%s has got the keys of %x".formatted(pod.name, origin));
         }
     }
 
