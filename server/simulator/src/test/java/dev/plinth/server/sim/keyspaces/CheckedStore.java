@@ -207,7 +207,7 @@ final class CheckedStore {
         slot.call(
                 slot.life(),
                 () -> {
-                    if (slot.isDamageExpected()) {
+                    if (world.injuries.isHurt(slot)) {
                         return;
                     }
                     try {

@@ -96,6 +96,12 @@ final class Injuries {
                 .anyMatch(each -> each.tenant() == null || tenant.equals(each.tenant()));
     }
 
+    /** Whether a store may still have damage in the files that it uses. */
+    boolean isHurt(StoreSlot slot) {
+        open.removeIf(Injury::isOver);
+        return open.stream().anyMatch(each -> each.slot().equals(slot));
+    }
+
     /** Whether a store on this machine may have met a damaged page. */
     boolean explain(SimulatedMember machine, Throwable failure) {
         return touched.contains(machine) && DamageException.inDatabase(failure) != null;
