@@ -4,6 +4,9 @@ import static dev.plinth.keyspaces.replica.SmallDisk.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.TimeUnit;
+import java.nio.file.Path;
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
@@ -13,7 +16,6 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.memory.FolderSize;
 import dev.plinth.keyspaces.replica.TestHost.Watched;
-import dev.plinth.server.shared.memory.DiskShare;
 import io.grpc.Status;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -35,29 +37,28 @@ class DiskChargeTest extends OnSmallDisks {
                                                     .setKey(ByteString.copyFromUtf8("k"))))
                     .build();
 
-    private static DiskShare share(Watched store) {
-        return store.replica().services().memory().share().disk();
-    }
-
-    /** Writes 60 MB to the log, and returns the most that its files have taken. */
-    private long flood(Watched store) throws InterruptedException {
+    /**
+     * Writes 60 MB to the log. The filler deletes files in the background, so each write waits for
+     * it, but not for as long as the periodic purges would need.
+     */
+    private void assertFloodStaysBelow(long bytes, Watched store) throws InterruptedException {
         TenantClient client = new TenantClient(store.replica());
-        long most = 0;
+        Path log = store.replica().opened().around().dir().wal();
         for (int i = 0; i < 120; i++) {
             succeed(client, KVGrpc.getTxnMethod(), IDLE_TXN);
-            most =
-                    Math.max(
-                            most,
-                            FolderSize.of(disk, store.replica().opened().around().dir().wal()));
+            long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
+            while (FolderSize.of(disk, log) >= bytes) {
+                assertThat(end - System.nanoTime()).as("time for the log to shrink").isPositive();
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
+            }
         }
-        return most;
     }
 
     @Test
     void logStaysWithinHalfTheQuota_andARestartFindsAllWrites() throws Exception {
         Watched store = found(1, 32 * MIB);
         store.put("first", "v");
-        assertThat(flood(store)).isLessThan(16 * MIB);
+        assertFloodStaysBelow(16 * MIB, store);
         store.put("last", "v");
         store.replica().close();
         assertThat(host.open(TestHost.keyspace("k1", 1, 0, 32 * MIB)).announced().revision())
@@ -67,8 +68,8 @@ class DiskChargeTest extends OnSmallDisks {
     @Test
     void logOfALargeQuotaStaysOutOfTheReserve() throws Exception {
         Watched store = found(1, 0);
-        leaveFree(140);
-        assertThat(flood(store)).isLessThan(16 * MIB);
+        leaveFree(store, 140);
+        assertFloodStaysBelow(16 * MIB, store);
     }
 
     @Test
@@ -83,7 +84,7 @@ class DiskChargeTest extends OnSmallDisks {
         }
         List.of(greedy, modest).forEach(each -> share(each).measure());
         assertThat(share(greedy).usedBytes()).isGreaterThan(9 * MIB);
-        leaveFree(80);
+        leaveFree(greedy, 80);
         assertThat(put(new TenantClient(modest.replica()), "k", 1)).matches(Status::isOk);
         assertThat(client.call(KVGrpc.getTxnMethod(), IDLE_TXN))
                 .asString()
@@ -103,7 +104,7 @@ class DiskChargeTest extends OnSmallDisks {
         TestHost third = host(tight, "c");
         Watched follower = join(third, shop, 3, leader);
         tight.leaveFree(20);
-        passTime();
+        lookAtDisk(tight, follower);
         TenantClient client = new TenantClient(leader.replica());
         for (int i = 0; i < 16; i++) {
             assertThat(put(client, "k" + i, MIB)).matches(Status::isOk);

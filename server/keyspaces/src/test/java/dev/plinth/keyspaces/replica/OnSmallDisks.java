@@ -2,6 +2,7 @@ package dev.plinth.keyspaces.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.shared.memory.DiskShare;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.CompactionRequest;
@@ -68,9 +69,22 @@ abstract class OnSmallDisks {
         skippedNanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(100));
     }
 
-    void leaveFree(long mebibytes) {
+    void leaveFree(Watched store, long mebibytes) {
         disk.leaveFree(mebibytes);
+        lookAtDisk(disk, store);
+    }
+
+    /**
+     * Returns when the store's member knows the present free space. While one of its own threads is
+     * looking, everybody else gets the earlier figures.
+     */
+    void lookAtDisk(SmallDisk on, Watched store) {
         passTime();
+        on.repeatUntilAsked(share(store)::mayGrow);
+    }
+
+    static DiskShare share(Watched store) {
+        return store.replica().services().memory().share().disk();
     }
 
     Watched found(long id, long quotaBytes) throws Exception {

@@ -166,12 +166,12 @@ class ShortageTest extends OnSmallDisks {
         // On a short disk the replica cuts its log, which could end the shortage at any moment.
         disk.countOnly(store.replica().opened().around().dir().database());
         // With half of the reserve gone, no keyspace may grow, whatever its size.
-        leaveFree(49);
+        leaveFree(store, 49);
         // Before any put, as in an idle keyspace.
         assertRefuses(Obstacle.DISK, 503);
         assertThat(put(client, "k", 1)).asString().contains("database space exceeded");
         makeRoom(client, store);
-        passTime();
+        lookAtDisk(disk, store);
         assertServes();
     }
 
@@ -325,12 +325,12 @@ class ShortageTest extends OnSmallDisks {
         var metadata =
                 new SnapshotMetadata(
                         store.replica().opened().membership().view().confState(), index, 1);
-        leaveFree(110);
+        leaveFree(store, 110);
         SnapshotSink.IncomingDatabase incoming = core(store).received().begin(metadata);
         assertThatThrownBy(() -> receive(incoming, 30))
                 .hasMessageContaining("kept for the other stores");
         incoming.discard();
-        leaveFree(140);
+        leaveFree(store, 140);
         assertRefuses(Obstacle.SNAPSHOT, 503);
 
         SnapshotSink.IncomingDatabase again = core(store).received().begin(metadata);

@@ -1,5 +1,7 @@
 package dev.plinth.keyspaces.replica;
 
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Set;
 import dev.plinth.keyspaces.memory.FolderSize;
 import dev.plinth.walio.io.FileSystemStatus;
 import dev.plinth.walio.io.LinuxDisk;
@@ -10,6 +12,7 @@ final class SmallDisk extends ForwardingDisk {
     static final long MIB = 1 << 20;
     private static final long TOTAL_BYTES = 1000 * MIB;
 
+    private final Set<Thread> askers = ConcurrentHashMap.newKeySet();
     private volatile Path counted;
     private volatile long otherBytes;
 
@@ -28,8 +31,18 @@ final class SmallDisk extends ForwardingDisk {
         otherBytes = TOTAL_BYTES - mebibytes * MIB - FolderSize.of(this, counted);
     }
 
+    /** Repeats an action until it has asked for the free space on this thread. */
+    void repeatUntilAsked(Runnable action) {
+        askers.clear();
+        while (!askers.contains(Thread.currentThread())
+                && !Thread.currentThread().isInterrupted()) {
+            action.run();
+        }
+    }
+
     @Override
     public FileSystemStatus fileSystem(Path path) {
+        askers.add(Thread.currentThread());
         long free = TOTAL_BYTES - otherBytes - FolderSize.of(this, counted);
         return new FileSystemStatus(0, 4096, TOTAL_BYTES, free, free, false);
     }
