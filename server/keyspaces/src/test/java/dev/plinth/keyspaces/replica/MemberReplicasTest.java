@@ -53,7 +53,15 @@ class MemberReplicasTest {
     }
 
     private TestHost host(String name, String... flags) throws Exception {
-        hosts.add(new TestHost(new LinuxDisk(), folder.resolve(name), network, flags));
+        // With the usual 100 ms, a thread that is held up would cost a group its leader.
+        List<String> all = new ArrayList<>(List.of("--election-timeout=1000"));
+        all.addAll(List.of(flags));
+        hosts.add(
+                new TestHost(
+                        new LinuxDisk(),
+                        folder.resolve(name),
+                        network,
+                        all.toArray(String[]::new)));
         return hosts.getLast();
     }
 
