@@ -2,6 +2,7 @@ package dev.plinth.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.BeforeEach;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.plinth.client.engine.EngineSettings;
@@ -36,6 +37,12 @@ class LeaseRenewerTest {
     private final FakeServer server = new FakeServer();
     private final PlinthClient client = PlinthClient.of(server.endpoint());
 
+    /** The renewer's time limits also run while the client connects, which loads many classes. */
+    @BeforeEach
+    void connect() {
+        client.kv().put(Bytes.of("k"), Bytes.of("v"));
+    }
+
     @AfterEach
     void stop() {
         client.close();
@@ -52,7 +59,7 @@ class LeaseRenewerTest {
         var stream = server.renewals.take();
         assertThat(stream.asked().take().getID()).isEqualTo(LEASE);
         KeepAlive second = client.leases().keepAlive(LEASE);
-        stream.responses().onNext(left(LEASE, 1));
+        stream.responses().onNext(left(LEASE, 6));
         // The next renewal comes after a third of the time to live, counted from an answered one.
         assertThat(stream.asked().take().getID()).isEqualTo(LEASE);
         first.close();
