@@ -28,6 +28,7 @@ class LogQueueTest {
         final List<String> lines = new CopyOnWriteArrayList<>();
         final CompletableFuture<Void> entered = new CompletableFuture<>();
         final CompletableFuture<Void> opened = new CompletableFuture<>();
+        final CompletableFuture<Void> hasLast = new CompletableFuture<>();
         volatile boolean isFull;
 
         @Override
@@ -43,6 +44,9 @@ class LogQueueTest {
                 throw new IOException("No space left on device");
             }
             lines.add(new String(bytes, offset, length, UTF_8).strip());
+            if (lines.getLast().contains("\"last\"")) {
+                hasLast.complete(null);
+            }
         }
     }
 
@@ -112,7 +116,7 @@ class LogQueueTest {
     }
 
     @Test
-    void blockedTargetHoldsUpNeitherAnotherOneNorTheEnd() {
+    void blockedTargetHoldsUpNeitherAnotherOneNorTheEnd() throws Exception {
         Target working = new Target();
         working.opened.complete(null);
         LogSink sink =
@@ -129,11 +133,12 @@ class LogQueueTest {
         log.fatal("last");
 
         log.drain();
-        assertThat(working.lines).last().asString().contains("last");
+        // It waits only for two seconds.
+        working.hasLast.get();
         assertThat(target.lines).isEmpty();
 
         target.opened.complete(null);
-        log.drain();
+        target.hasLast.get();
         assertThat(target.lines).hasSize(3);
         assertThat(target.lines.get(1)).contains("the log has dropped lines", "\"lines\":1");
         assertThat(target.lines.get(2)).contains("last");
