@@ -2,6 +2,7 @@ package dev.plinth.server.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Timeout;
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.KeyspaceSwitch;
@@ -177,7 +178,8 @@ class EtcdctlIT {
         String granted = same("lease", "grant", "300", "-w", "json").replaceAll("\\s", "");
         assertThat(granted).contains("\"TTL\":300");
         String id = "32695410dcc0ca06";
-        grantOnBoth(id, 300);
+        grant(etcd, id, 300);
+        grant(plinth, id, 300);
         same("put", "lease/k", "v", "--lease=" + id);
         same("get", "lease/k", "-w", "json");
         same("lease", "timetolive", id, "--keys");
@@ -190,10 +192,11 @@ class EtcdctlIT {
     }
 
     @Test
+    @Timeout(120)
     void aLeaseExpires() {
         String id = "1111222233334444";
-        grantOnBoth(id, 1);
-        long revision = revisionOf(same("put", "expiry/k", "v", "--lease=" + id, "-w", "json"));
+        long revision = putWithShortLease(etcd, "expiry/k", id);
+        assertThat(putWithShortLease(plinth, "expiry/k", id)).isEqualTo(revision);
         List<String> watch = List.of("watch", "expiry/k", "--rev=" + (revision + 1));
         assertThat(WatchRun.until(plinth, watch, "expiry/k"))
                 .isEqualTo(WatchRun.until(etcd, watch, "expiry/k"));
@@ -234,13 +237,21 @@ class EtcdctlIT {
                 .stdout();
     }
 
-    private void grantOnBoth(String id, int ttlSeconds) {
+    /** Returns the put's revision. A lease that expires before its put takes no revision. */
+    private static long putWithShortLease(ServerProcess server, String key, String id) {
+        CommandRun put;
+        do {
+            grant(server, id, 1);
+            put = etcdctl(server, "", "put", key, "v", "--lease=" + id, "-w", "json");
+        } while (put.stderr().contains("requested lease not found"));
+        return revisionOf(put.succeeded().stdout());
+    }
+
+    private static void grant(ServerProcess server, String id, int ttlSeconds) {
         long decimal = Long.parseUnsignedLong(id, 16);
         String body = "{\"ID\":\"%d\",\"TTL\":\"%d\"}".formatted(decimal, ttlSeconds);
-        for (ServerProcess server : List.of(etcd, plinth)) {
-            String response = Http.post(server, "/v3/lease/grant", body);
-            assertThat(response).contains("\"ID\":\"" + decimal + "\"");
-        }
+        assertThat(Http.post(server, "/v3/lease/grant", body))
+                .contains("\"ID\":\"" + decimal + "\"");
     }
 
     private String same(String... arguments) {

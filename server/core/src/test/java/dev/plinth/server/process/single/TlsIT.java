@@ -82,13 +82,19 @@ class TlsIT {
         return "--key-file=" + server.key();
     }
 
+    /** etcdctl goes on dialling until its time is over, so that is short. */
+    private void assertCannotConnect(TestAuthority.@Nullable Identity as) {
+        assertThat(etcdctl(as, "get", "k", "--command-timeout=3s", "--dial-timeout=3s").exitCode())
+                .isNotZero();
+    }
+
     private CommandRun etcdctl(TestAuthority.@Nullable Identity as, String... arguments) {
         List<String> command = new ArrayList<>();
         command.add(Peers.etcdctl().toString());
         command.add("--endpoints=https://127.0.0.1:" + port);
         command.add("--cacert=" + authority.certificate());
-        command.add("--command-timeout=3s");
-        command.add("--dial-timeout=3s");
+        command.add("--command-timeout=30s");
+        command.add("--dial-timeout=30s");
         if (as != null) {
             command.add("--cert=" + as.certificate());
             command.add("--key=" + as.key());
@@ -343,18 +349,18 @@ class TlsIT {
                         "--trusted-ca-file=" + authority.certificate(),
                         "--client-cert-allowed-hostname=good.example.org",
                         "--client-crl-file=" + revoked)) {
-            assertThat(etcdctl(null, "get", "k").exitCode()).isNotZero();
-            assertThat(etcdctl(foreign, "get", "k").exitCode()).isNotZero();
-            assertThat(etcdctl(bad, "get", "k").exitCode()).isNotZero();
+            assertCannotConnect(null);
+            assertCannotConnect(foreign);
+            assertCannotConnect(bad);
             plinth.awaitLine("client certificate authentication failed");
             etcdctl(good, "put", "k", "v").succeeded();
             etcdctl(lost, "put", "k", "v").succeeded();
             authority.revoke(revoked, lost.serial());
-            assertThat(etcdctl(lost, "get", "k").exitCode()).isNotZero();
+            assertCannotConnect(lost);
             plinth.awaitLine("certificate serial " + lost.serial().toString(16) + " revoked");
             etcdctl(good, "put", "k", "v").succeeded();
             Files.delete(revoked);
-            assertThat(etcdctl(good, "get", "k").exitCode()).isNotZero();
+            assertCannotConnect(good);
         }
     }
 
