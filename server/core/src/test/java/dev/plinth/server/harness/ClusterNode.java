@@ -231,6 +231,20 @@ public final class ClusterNode implements AutoCloseable {
         return status.getLeader() == status.getHeader().getMemberId();
     }
 
+    /** Waits until one of these members leads. An election may be under way at any time. */
+    public static ClusterNode awaitLeader(List<ClusterNode> nodes) {
+        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+        while (true) {
+            nodes.forEach(ClusterNode::revision);
+            for (ClusterNode node : nodes) {
+                if (node.isLeader()) {
+                    return node;
+                }
+            }
+            assertThat(end - System.nanoTime()).as("none of %s leads", nodes).isPositive();
+        }
+    }
+
     /** The revision of a linearizable read through this member. Retries if there is an election. */
     public long revision() {
         RangeRequest anyKey =

@@ -47,16 +47,16 @@ class HangingDiskIT {
         String cluster = ClusterNode.cluster(members);
         members.forEach(node -> node.start(cluster, "new", List.of()));
         members.forEach(node -> node.process().awaitReady());
-        ClusterNode leader = members.stream().filter(ClusterNode::isLeader).findFirst().get();
+        ClusterNode leader = ClusterNode.awaitLeader(members);
         List<ClusterNode> others = members.stream().filter(node -> node != leader).toList();
         LoopDisk hanging = disks.get(members.indexOf(leader));
         try (SteadyWriter writer = new SteadyWriter(members)) {
             hanging.freeze();
             leader.process().awaitLine("a write to the log hangs");
             writer.use(others);
+            var _ = ClusterNode.awaitLeader(others);
             ByteString key = ByteString.copyFromUtf8("while the disk hangs");
             others.getFirst().putPatiently(key, key);
-            assertThat(others).anyMatch(ClusterNode::isLeader);
             hanging.thaw();
             // The old leader has caught up, including the writes that it had accepted before the
             // transfer.

@@ -152,7 +152,7 @@ class ThreeMembersIT {
     }
 
     private ClusterNode leader() {
-        return members.stream().filter(ClusterNode::isLeader).findFirst().orElseThrow();
+        return ClusterNode.awaitLeader(members);
     }
 
     /** Retries puts that fail during an election, which is safe because the keys are the same. */
