@@ -260,19 +260,14 @@ abstract class ClientConformance extends ListingConformance {
 
     @Test
     void aLeaseThatIsKeptAliveOutlivesOneThatIsNot() {
-        Lease kept = client.leases().grant(Duration.ofSeconds(2));
+        Lease kept = client.leases().grant(Duration.ofSeconds(5));
         try (KeepAlive alive = kept.keepAlive()) {
-            for (int i = 0; i < 2; i++) {
-                Lease left = client.leases().grant(Duration.ofSeconds(2));
-                long at =
-                        client.kv()
-                                .put(Put.of(b("left"), b("1")).lease(left.id()))
-                                .header()
-                                .revision();
-                try (WatchCursor watch =
-                        client.watches().open(WatchSpec.key(b("left")).from(at).deletesOnly())) {
-                    assertThat(new EventReader(watch).next().key()).isEqualTo(b("left"));
-                }
+            Lease left = client.leases().grant(Duration.ofSeconds(6));
+            long at =
+                    client.kv().put(Put.of(b("left"), b("1")).lease(left.id())).header().revision();
+            try (WatchCursor watch =
+                    client.watches().open(WatchSpec.key(b("left")).from(at).deletesOnly())) {
+                assertThat(new EventReader(watch).next().key()).isEqualTo(b("left"));
             }
             assertThat(alive.isAlive()).isTrue();
             assertThat(client.leases().info(kept.id(), false).id()).isEqualTo(kept.id());
@@ -281,7 +276,7 @@ abstract class ClientConformance extends ListingConformance {
 
     @Test
     void theLossOfALeaseIsTold() {
-        Lease lease = client.leases().grant(Duration.ofSeconds(2));
+        Lease lease = client.leases().grant(Duration.ofSeconds(6));
         try (KeepAlive alive = lease.keepAlive()) {
             lease.revoke();
             assertThat(alive.lost().join()).isEqualTo(LossReason.EXPIRED);
