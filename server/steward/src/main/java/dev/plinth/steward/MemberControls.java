@@ -104,6 +104,9 @@ final class MemberControls implements Controls {
         if (config.steward().isReplica()) {
             flags.add(Report.Flag.REPLICA);
         }
+        if (host.transport().isCold(member.memberId())) {
+            flags.add(Report.Flag.COLD);
+        }
         // In this order, so that the alarms are at least as new as the index.
         long committed = member.committedIndex();
         if (member.appliedIndex() >= committed && !opened.alarms().isActive(AlarmType.CORRUPT)) {

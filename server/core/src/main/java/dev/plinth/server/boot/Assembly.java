@@ -136,6 +136,7 @@ final class Assembly {
                         core.states(),
                         consensus.raftLoop().commitTimes(),
                         threads.transfers());
+        transport.announce(lifecycle.warmth());
         FixedMetrics.register(metrics, config);
         ProcessMetrics.register(metrics);
         metrics.counter(

@@ -88,12 +88,7 @@ public final class ConnectedMember {
 
         // The pools end after the loops, which still pass tasks to them.
         CallThreads threads = wired.threads.calls().get();
-        succession =
-                new Succession(
-                        local,
-                        id -> transport.connectedSinceNanos(id).isPresent(),
-                        engine.alarms()::suspects,
-                        peers.fitToLead());
+        succession = new Succession(local, transport, engine.alarms()::suspects, peers.fitToLead());
         Consumer<Timers> damageWatch =
                 new DamageSetup(around).watch(engine, core, succession, startAgain);
         loops = new Loops(clock, around.metrics(), wired.threads.agents(), wired.files().parts());

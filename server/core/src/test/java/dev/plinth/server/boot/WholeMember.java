@@ -451,7 +451,7 @@ public final class WholeMember {
                             core,
                             new Succession(
                                     consensus.member(),
-                                    id -> transport.connectedSinceNanos(id).isPresent(),
+                                    transport,
                                     engine.alarms()::suspects,
                                     fitToLead),
                             startAgain)

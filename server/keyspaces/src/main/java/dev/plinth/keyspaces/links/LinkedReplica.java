@@ -185,6 +185,14 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     }
 
     @Override
+    public boolean isCold(long replicaId) {
+        Contact contact = contact(replicaId);
+        return replicaId == id
+                ? links.isSelfCold()
+                : contact != null && links.isCold(contact.memberId());
+    }
+
+    @Override
     public Set<Long> removedIds() {
         return gate.removed();
     }

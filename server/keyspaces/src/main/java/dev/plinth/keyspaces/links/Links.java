@@ -12,6 +12,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +67,7 @@ public final class Links {
     private final Map<Long, Link> links = new LinkedHashMap<>();
     private @Nullable ClusterView followed;
     private volatile LongConsumer onRequest = _ -> {};
+    private volatile LongPredicate isCold = _ -> false;
     private boolean isClosed;
 
     /**
@@ -102,6 +104,21 @@ public final class Links {
      */
     public void onRequest(LongConsumer listener) {
         onRequest = listener;
+    }
+
+    /** Sets what knows which members are cold, this one included. Any thread. */
+    public void askForColdMembers(LongPredicate isMemberCold) {
+        isCold = isMemberCold;
+    }
+
+    /** Any thread. */
+    boolean isCold(long memberId) {
+        return isCold.test(memberId);
+    }
+
+    /** Any thread. */
+    boolean isSelfCold() {
+        return isCold(localId);
     }
 
     /** How often to call {@link #tick}. Do not make up for ticks that were missed. */

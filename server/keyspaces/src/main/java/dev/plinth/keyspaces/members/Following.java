@@ -163,7 +163,7 @@ final class Following {
         GroupRules rules = rules(task.clusterId, group);
         if (group == null || rules == null) {
             tasks.remove(task.clusterId);
-        } else if (rules.next(site::reaches, 0) == null) {
+        } else if (rules.next(site::reaches, _ -> false, 0) == null) {
             // It waits for a member that is down, and may rest meanwhile.
             pause(task);
         } else {
@@ -189,6 +189,7 @@ final class Following {
                         id ->
                                 site.reaches(id)
                                         && progress.stored().getOrDefault(id, 0L) > proof.index(),
+                        id -> site.isCold(site.memberOf(id)),
                         task.clusterId + task.failures);
         // Raft ignores a change until it has been told that the last one is applied.
         if (change == null || progress.appliedIndex() <= proof.index()) {

@@ -35,17 +35,20 @@ record GroupRules(
      * The first change that is wanted and safe; null if there is none.
      *
      * @param works whether a replica runs and has caught up
+     * @param isCold such a replica is the successor only if all are
      * @param choice varies the successor
      */
-    @Nullable Change next(LongPredicate works, long choice) {
+    @Nullable Change next(LongPredicate works, LongPredicate isCold, long choice) {
         LongPredicate counts = id -> id == leaderId || (works.test(id) && !isReplaced(id));
         for (Change change : wanted()) {
             if (isSafe(change, counts)) {
                 return change;
             }
         }
-        List<Long> successors =
+        List<Long> staying =
                 voters().stream().filter(id -> counts.test(id) && !mustGo(id)).toList();
+        List<Long> warm = staying.stream().filter(id -> !isCold.test(id)).toList();
+        List<Long> successors = warm.isEmpty() ? staying : warm;
         return mustGo(leaderId) && !successors.isEmpty()
                 ? new Change.HandOver(successors.get(Math.floorMod(choice, successors.size())))
                 : null;

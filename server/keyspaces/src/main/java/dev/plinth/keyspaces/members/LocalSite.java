@@ -54,6 +54,11 @@ record LocalSite(
     }
 
     @Override
+    public boolean isCold(long memberId) {
+        return peers.isCold(memberId);
+    }
+
+    @Override
     public CompletionStage<String> ask(ClusterMember member, long timeoutNanos) {
         return peers.ask(member, timeoutNanos);
     }

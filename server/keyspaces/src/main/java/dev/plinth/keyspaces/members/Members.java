@@ -37,6 +37,9 @@ public final class Members implements Agent {
     public interface Peers {
         boolean isConnected(long memberId);
 
+        /** Whether a member's process is still warming up. */
+        boolean isCold(long memberId);
+
         /** Completes with the member's {@link Members#report}. Fails if there is none in time. */
         CompletionStage<String> ask(ClusterMember member, long timeoutNanos);
     }

@@ -103,6 +103,11 @@ public final class MembersPort {
             return member.transport().connectedSinceNanos(memberId).isPresent();
         }
 
+        @Override
+        public boolean isCold(long memberId) {
+            return member.transport().isCold(memberId);
+        }
+
         /** Tries one URL after the other. */
         @Override
         public CompletionStage<String> ask(ClusterMember other, long timeoutNanos) {

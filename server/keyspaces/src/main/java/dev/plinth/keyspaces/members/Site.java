@@ -25,6 +25,9 @@ interface Site {
     /** Whether another member is connected. */
     boolean isConnected(long memberId);
 
+    /** Whether a member's process is still warming up. */
+    boolean isCold(long memberId);
+
     /** Completes with another member's {@link Members#report}, or fails in time. */
     CompletionStage<String> ask(ClusterMember member, long timeoutNanos);
 

@@ -166,6 +166,10 @@ final class Spreading {
         long now = mailbox.now();
         roundAt = now + ROUND_NANOS;
         Set<Long> fit = voters(id -> isFit(survey.reports().get(id)));
+        // A damaged member cannot wait until the others are warm.
+        if (!site.isDamaged() || !fit.stream().allMatch(site::isCold)) {
+            fit.removeIf(id -> id != site.memberId() && site.isCold(id));
+        }
         if (!isIncomplete(fit)) {
             incompleteSince = Mailbox.NEVER;
         } else if (waitsForVoter()) {

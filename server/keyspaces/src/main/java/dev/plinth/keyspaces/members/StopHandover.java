@@ -9,8 +9,9 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Hands over all groups of a member that stops, at the same time, and evenly. Any voter that stays
- * is better than an election. It needs no turn of the agent, which may have stopped.
+ * Hands over all groups of a member that stops, at the same time, and evenly among the warm voters.
+ * Any voter that stays is better than an election. It needs no turn of the agent, which may have
+ * stopped.
  */
 record StopHandover(Site site, Surveyor surveyor) {
     private static final long HASTE_NANOS = 250_000_000L;
@@ -54,6 +55,7 @@ record StopHandover(Site site, Surveyor surveyor) {
                             Comparator.<Long, Boolean>comparing(
                                             id -> !leader.view().caughtUp().contains(id))
                                     .thenComparing(id -> !isFit(survey, id))
+                                    .thenComparing(id -> site.isCold(site.memberOf(id)))
                                     .thenComparing(
                                             id -> counts.getOrDefault(site.memberOf(id), 0L)))
                     .ifPresent(id -> {

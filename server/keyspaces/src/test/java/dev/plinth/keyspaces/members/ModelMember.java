@@ -41,6 +41,7 @@ final class ModelMember {
 
     boolean isEtcd;
     boolean isDamaged;
+    boolean isCold;
     boolean isLossy;
     boolean wasMarked;
     int stepsRunning;
@@ -183,6 +184,12 @@ final class ModelMember {
         @Override
         public boolean hasTrouble(long clusterId) {
             return troubled.contains(clusterId);
+        }
+
+        @Override
+        public boolean isCold(long memberId) {
+            ModelMember other = world.members.get(memberId);
+            return other != null && other.isCold;
         }
 
         @Override

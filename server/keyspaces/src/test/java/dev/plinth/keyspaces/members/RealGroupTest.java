@@ -280,6 +280,11 @@ class RealGroupTest {
         }
 
         @Override
+        public boolean isCold(long memberId) {
+            return false;
+        }
+
+        @Override
         public boolean isConnected(long memberId) {
             return true;
         }

@@ -57,6 +57,29 @@ class SpreadingTest {
     }
 
     @Test
+    void coldMemberGetsNothingUntilItIsWarm() {
+        begin(1, 1, 1, 1, 1, 1);
+        world.member(2).isCold = true;
+        world.pass(100);
+        assertThat(world.leaderCounts()).containsExactly(6L, 0L, 0L);
+        world.member(2).isCold = false;
+        world.pass(30);
+        assertThat(world.leaderCounts()).containsExactly(2L, 2L, 2L);
+    }
+
+    @Test
+    void stoppingMemberHandsOverToAColdOneOnlyIfNoneIsWarm() {
+        begin(1, 1, 1, 1);
+        world.member(2).isCold = true;
+        var _ = world.member(1).agent().handOverAll();
+        world.pass(1);
+        assertThat(world.leaderCounts()).containsExactly(0L, 0L, 4L);
+        var _ = world.member(3).agent().handOverAll();
+        world.pass(1);
+        assertThat(world.leaderCounts()).containsExactly(0L, 4L, 0L);
+    }
+
+    @Test
     void nothingIsHandedToAMemberThatStopsToo() {
         begin(1, 1, 1, 2);
         var _ = world.member(2).agent().handOverAll();

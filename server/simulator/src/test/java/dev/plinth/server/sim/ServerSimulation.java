@@ -4,6 +4,7 @@ import dev.plinth.server.sim.SimulatedMember.End;
 import dev.plinth.server.sim.SimulatedMember.LogChange;
 import dev.plinth.server.sim.availability.LastingFaults;
 import dev.plinth.server.sim.availability.ProgressCheck;
+import dev.plinth.server.sim.availability.WarmLeaderCheck;
 import dev.plinth.server.sim.backup.SimulatedBackups;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -184,6 +185,9 @@ final class ServerSimulation {
                     "watchers have all events, and members have applied the same entries",
                     () -> isWatched() && operator.isSettled() && isInStep());
             checkEnd();
+            if (options.hasColdMembers()) {
+                new WarmLeaderCheck(time, options, present(), network.coldPeriods()).check();
+            }
             return totals();
         } finally {
             for (SimulatedMember member : members) {

@@ -9,6 +9,7 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.sim.availability.ColdPeriods;
 import dev.plinth.server.sim.files.EtcdMessages;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.snapshot.SnapshotSink;
@@ -115,6 +116,7 @@ public final class SimulatedNetwork {
     private final Map<Long, Integer> slotOfMember = new TreeMap<>();
     private final Slot[] slots;
     private final @Nullable Connected[] connected;
+    private final ColdPeriods coldPeriods;
     private final boolean[][] cut;
     private final long[][] lastArrival;
     private final long[][] silentUntil;
@@ -144,6 +146,7 @@ public final class SimulatedNetwork {
         this.random = SimulationOptions.generator(options.seed(), 1);
         this.slots = slots;
         this.connected = new Connected[slots.length];
+        this.coldPeriods = new ColdPeriods(time, options, slots.length);
         this.cut = new boolean[slots.length][slots.length];
         this.lastArrival = new long[slots.length][slots.length];
         this.silentUntil = new long[slots.length][slots.length];
@@ -164,6 +167,10 @@ public final class SimulatedNetwork {
     void assign(int slot, long memberId) {
         slotOfMember.values().removeIf(other -> other == slot);
         slotOfMember.put(memberId, slot);
+    }
+
+    ColdPeriods coldPeriods() {
+        return coldPeriods;
     }
 
     /** Number of snapshot databases that arrived. */
@@ -262,6 +269,7 @@ public final class SimulatedNetwork {
             int slot, MessageReceiver receiver, SnapshotSource states, SnapshotSink sink) {
         Connected end = new Connected(slots[slot].life(), receiver, states, sink);
         connected[slot] = end;
+        coldPeriods.started(slot);
         return new PeerTransport() {
             @Override
             public void send(List<Message> messages) {
@@ -293,6 +301,12 @@ public final class SimulatedNetwork {
             @Override
             public OptionalLong connectedSinceNanos(long memberId) {
                 return OptionalLong.of(0);
+            }
+
+            @Override
+            public boolean isCold(long memberId) {
+                Integer other = slotOfMember.get(memberId);
+                return other != null && coldPeriods.isCold(other, slot);
             }
 
             @Override

@@ -233,6 +233,11 @@ public record SimulationOptions(
         return members > 1 && !removesLeaders && generator(seed, 11).nextInt(3) == 0;
     }
 
+    /** Whether processes start cold. Not in the seeds in which the planted bugs are looked for. */
+    public boolean hasColdMembers() {
+        return seed > 400 && generator(seed, 80).nextBoolean();
+    }
+
     /** Whether slow links are among the faults. */
     boolean hasSlowLinks() {
         return members > 1 && generator(seed, 12).nextInt(3) == 0;

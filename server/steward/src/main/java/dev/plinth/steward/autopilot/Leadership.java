@@ -106,6 +106,9 @@ final class Leadership implements Chore {
         for (Report.Pilot each : better) {
             String name = here.name(each.memberId());
             String flaw = flaw(each, here, fastest, now);
+            if (flaw == null && survey.isCold(each.memberId())) {
+                flaw = "is still warming up";
+            }
             if (flaw == null) {
                 return handOver(each, here, ownNanos);
             }

@@ -34,7 +34,13 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
                 .sorted(Comparator.comparing(safety::isUp))
                 .forEach(member ->
                         wanted.add(new Step.Remove(member, "the StatefulSet was scaled down")));
-        for (ClusterMember member : others()) {
+        List<ClusterMember> warmFirst =
+                others().stream()
+                        .sorted(
+                                Comparator.comparing(
+                                        each -> !each.isLearner() && survey.isCold(each.id())))
+                        .toList();
+        for (ClusterMember member : warmFirst) {
             if (stays(member) && member.isLearner()) {
                 wanted.add(new Step.Promote(member));
             } else if (stays(member) && size.excludes(set.names().own())) {

@@ -150,7 +150,9 @@ public sealed interface Report {
         /** That step changes the members or the leader. */
         CHANGING,
         /** It has applied the log up to its commit index, and has no CORRUPT alarm. */
-        SUSPECTS_NOBODY
+        SUSPECTS_NOBODY,
+        /** Its process is still warming up. */
+        COLD
     }
 
     /**

@@ -92,6 +92,7 @@ public final class ReportJson {
             case BUSY -> "busy";
             case CHANGING -> "isChanging";
             case SUSPECTS_NOBODY -> "suspectsNobody";
+            case COLD -> "isCold";
         };
     }
 

@@ -42,6 +42,11 @@ public record Survey(Situation here, boolean hasQuorum, long recentIndex, Report
                 .filter(Objects::nonNull);
     }
 
+    /** Whether another member says that it is still warming up. */
+    public boolean isCold(long id) {
+        return others().anyMatch(other -> other.memberId() == id && other.is(Report.Flag.COLD));
+    }
+
     /** The highest index that any member knows to be committed. */
     public long committedIndex() {
         return others().mapToLong(Report.Running::index).reduce(here.own().index(), Math::max);

@@ -51,6 +51,7 @@ final class FakeMember implements Controls, Peers {
     long appliedIndex = 100_000;
     boolean isUp = true;
     boolean isEtcd;
+    boolean isCold;
     boolean isDiskHung;
     boolean isLearner;
     boolean hasPinnedPages;
@@ -158,7 +159,7 @@ final class FakeMember implements Controls, Peers {
                         members,
                         Set.of(),
                         1,
-                        Set.of(),
+                        isCold ? Set.of(Report.Flag.COLD) : Set.of(),
                         null);
         return new Situation(
                 own,

@@ -82,6 +82,18 @@ class LeadershipTest {
     }
 
     @Test
+    void preferredMemberGetsItOnceItIsWarm() {
+        FakeCluster cluster = new FakeCluster(1, 0, 0, 9);
+        cluster.member(3).isCold = true;
+        cluster.pass(200);
+        assertThat(cluster.member(1).log.has("is still warming up")).isTrue();
+        assertThat(cluster.actions).isEmpty();
+        cluster.member(3).isCold = false;
+        cluster.pass(20);
+        assertThat(cluster.leaderId).isEqualTo(3);
+    }
+
+    @Test
     void failedHandoverIsNotRepeatedForTenMinutes() {
         FakeCluster cluster = new FakeCluster(1, 0, 0, 9);
         cluster.failsTransfers = true;

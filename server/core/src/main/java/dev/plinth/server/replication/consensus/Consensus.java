@@ -581,6 +581,7 @@ public final class Consensus implements AutoCloseable {
     public void connect(
             PeerTransport sender, RaftWaker wakeRaft, Runnable wakeWal, Runnable wakeApply) {
         transport = sender;
+        member.connect(transport);
         raft.connect(transport, wakeRaft, this::expire);
         wal.connect(inbox::stored, inbox::storedBatch, apply::install, wakeWal);
         apply.connect(raft, wakeApply);

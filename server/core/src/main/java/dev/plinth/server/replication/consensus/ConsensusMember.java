@@ -90,6 +90,8 @@ public final class ConsensusMember implements LocalMember {
     private final RaftLoop raft;
     private final Departure departure;
     private final LeaderWaits leaderWaits = new LeaderWaits();
+    private volatile PeerTransport peers = PeerTransport.NONE;
+    private volatile boolean hasStoppedDeferring;
     private volatile boolean isStopped;
 
     /** See {@link #completeAt}. */
@@ -114,6 +116,10 @@ public final class ConsensusMember implements LocalMember {
         this.raft = raft;
         this.departure = departure;
         raft.onStatus(status -> leaderWaits.leaderIs(status.leaderId()));
+    }
+
+    void connect(PeerTransport transport) {
+        peers = transport;
     }
 
     @Override
@@ -146,6 +152,29 @@ public final class ConsensusMember implements LocalMember {
     public boolean isLearner() {
         ClusterMember self = membership.view().members().get(boxedId);
         return self != null && self.isLearner();
+    }
+
+    @Override
+    public boolean isCold() {
+        return peers.isCold(memberId());
+    }
+
+    @Override
+    public boolean defersToWarmVoter() {
+        if (hasStoppedDeferring || !isCold()) {
+            return false;
+        }
+        boolean defers = members().stream().anyMatch(this::isWarmVoter);
+        if (!defers && leaderId() != 0) {
+            hasStoppedDeferring = true;
+        }
+        return defers;
+    }
+
+    private boolean isWarmVoter(ClusterMember other) {
+        return !other.isLearner()
+                && !peers.isCold(other.id())
+                && peers.connectedSinceNanos(other.id()).isPresent();
     }
 
     private boolean hasOthers() {

@@ -121,7 +121,8 @@ final class PeerInput implements MessageReceiver {
 
     @Override
     public void ended(long memberId) {
-        inbox.hint(node -> endedLeader.ended(node, memberId, publisher.members()));
+        inbox.hint(node ->
+                endedLeader.ended(node, memberId, publisher.members(), isInContact, rest::isCold));
     }
 
     @Override

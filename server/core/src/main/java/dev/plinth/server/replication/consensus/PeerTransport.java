@@ -38,6 +38,14 @@ public interface PeerTransport {
      */
     OptionalLong connectedSinceNanos(long memberId);
 
+    /**
+     * Whether the process of a member, which may be this one, is still warming up. A member that
+     * does not say so, such as an etcd, is warm.
+     */
+    default boolean isCold(long memberId) {
+        return false;
+    }
+
     /** The members that are told that they were removed when they call. */
     default Set<Long> removedIds() {
         return Set.of();

@@ -143,7 +143,7 @@ public final class RaftLoop implements Agent {
         this.wal = wal;
         this.applied = applied;
         this.log = log;
-        this.stalls = new StalledDiskHandover(wal::writingNanos, electionNanos, log);
+        this.stalls = new StalledDiskHandover(wal::writingNanos, electionNanos, rest::isCold, log);
         this.nextTickNanos = clock.monotonicNanos() + tickNanos;
         this.nextTurnNanos = nextTickNanos;
     }

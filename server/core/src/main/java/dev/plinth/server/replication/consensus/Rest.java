@@ -125,6 +125,10 @@ final class Rest {
         return id == localId || transport.connectedSinceNanos(id).isPresent();
     }
 
+    boolean isCold(long id) {
+        return transport.isCold(id);
+    }
+
     private boolean hasMajorityInContact() {
         List<Long> voters = publisher.members().voters();
         return voters.stream().filter(this::isInContact).count() > voters.size() / 2;

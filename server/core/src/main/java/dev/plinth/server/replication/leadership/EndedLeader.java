@@ -18,7 +18,7 @@ import java.util.function.LongPredicate;
  * <p>The transport notices a crashed process within milliseconds, because its connections close and
  * its address refuses new ones. The followers then forget the leader. From then on they vote for
  * another one, and new proposals wait for it instead of being sent to the old one and lost. The
- * followers campaign one after another, so that they do not split the votes.
+ * followers campaign one after another, so that they do not split the votes. Warm ones go first.
  *
  * <p>The report can be wrong. If only this member got it, the leader's next heartbeat makes it
  * known again, and the other members do not vote against a leader that they hear. If all got it,
@@ -95,16 +95,16 @@ public final class EndedLeader {
         if (!isWithoutLeader(node)) {
             isStarting = false;
         } else if (present.size() > members.voters().size() / 2) {
-            plan(node, present);
+            // Members that start together do not know yet which of them are cold.
+            plan(node, present, id -> isBefore(id, node.basicStatus().id()));
         }
     }
 
-    private void plan(RawNode node, List<Long> candidates) {
+    private void plan(RawNode node, List<Long> candidates, LongPredicate goesFirst) {
         isStarting = false;
         earlyTicks = electionTicks;
-        long localId = node.basicStatus().id();
-        if (isPreVote && candidates.contains(localId)) {
-            long earlier = candidates.stream().filter(id -> isBefore(id, localId)).count();
+        if (isPreVote && candidates.contains(node.basicStatus().id())) {
+            long earlier = candidates.stream().filter(goesFirst::test).count();
             ticksLeft = 1 + TICKS_APART * Math.toIntExact(earlier);
         }
     }
@@ -157,12 +157,23 @@ public final class EndedLeader {
     }
 
     /** Handles the report that a member's process has ended. */
-    public void ended(RawNode node, long memberId, ConfState members) {
+    public void ended(
+            RawNode node,
+            long memberId,
+            ConfState members,
+            LongPredicate isInContact,
+            LongPredicate isCold) {
         if (node.basicStatus().softState().lead() != memberId) {
             return;
         }
         node.forgetLeader();
-        plan(node, members.voters().stream().filter(id -> id != memberId).toList());
+        long localId = node.basicStatus().id();
+        // A cold member gives up its place only to a voter that is there to take it.
+        LongPredicate goesFirst =
+                isCold.test(localId)
+                        ? id -> isBefore(id, localId) || (!isCold.test(id) && isInContact.test(id))
+                        : id -> isBefore(id, localId) && !isCold.test(id);
+        plan(node, members.voters().stream().filter(id -> id != memberId).toList(), goesFirst);
     }
 
     /** Whether this member should campaign now. Call this once per tick. */

@@ -9,6 +9,7 @@ import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.OptionalLong;
+import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 
 /**
@@ -27,13 +28,17 @@ import java.util.function.LongSupplier;
 public final class StalledDiskHandover {
     private final LongSupplier writingNanos;
     private final long limitNanos;
+    private final LongPredicate isCold;
     private final Log log;
+    private boolean isRetry;
 
     /**
      * @param writingNanos how long the log's current write has been running; 0 if there is none
      * @param limitNanos after this time, the disk counts as hanging
      */
-    public StalledDiskHandover(LongSupplier writingNanos, long limitNanos, Log log) {
+    public StalledDiskHandover(
+            LongSupplier writingNanos, long limitNanos, LongPredicate isCold, Log log) {
+        this.isCold = isCold;
         this.writingNanos = writingNanos;
         this.limitNanos = limitNanos;
         this.log = log;
@@ -42,6 +47,7 @@ public final class StalledDiskHandover {
     public void tick(RawNode node) {
         long running = writingNanos.getAsLong();
         if (running < limitNanos) {
+            isRetry = false;
             return;
         }
         BasicStatus basic = node.basicStatus();
@@ -54,19 +60,26 @@ public final class StalledDiskHandover {
             return;
         }
         // If no voter has responded since the last quorum check, the next tick tries again.
-        OptionalLong successor =
-                Successors.best(status, own.match() + 1, id -> hasResponded(status, id));
-        if (successor.isPresent()) {
+        LongPredicate responds = id -> hasResponded(status, id);
+        OptionalLong best = Successors.best(status, own.match() + 1, responds);
+        if (best.isPresent()) {
+            // The warm voter's disk may have stopped since, so a retry only looks at the logs.
+            long successor =
+                    isRetry
+                            ? best.getAsLong()
+                            : Successors.preferWarm(
+                                    status, best.getAsLong(), own.match() + 1, isCold, responds);
+            isRetry = true;
             log.warn(
                     "a write to the log hangs; transferring leadership to a member that has stored"
                             + " more",
                     "running-for",
                     GoDuration.format(running),
                     "transferee-member-id",
-                    MemberIds.text(successor.getAsLong()),
+                    MemberIds.text(successor),
                     "remedy",
                     "check the kernel log for disk errors; replace the member if they continue");
-            node.transferLeader(successor.getAsLong());
+            node.transferLeader(successor);
         }
     }
 

@@ -53,6 +53,23 @@ public final class Successors {
                 status, stored, fit, tried, isTrusted.and(id -> hasStored(status, id, stored)));
     }
 
+    /**
+     * Replaces a cold successor by a warm voter that has shown as well that it stores entries.
+     *
+     * @param fresh an entry that only voters with a working disk have
+     * @param isAsGood whether a voter is connected, and no worse in other respects
+     * @return {@code chosen} if it is warm, or if there is no such voter
+     */
+    public static long preferWarm(
+            Status status, long chosen, long fresh, LongPredicate isCold, LongPredicate isAsGood) {
+        ProgressStatus progress = status.progress().get(chosen);
+        if (progress == null || !isCold.test(chosen)) {
+            return chosen;
+        }
+        return best(status, Math.min(fresh, progress.match()), isAsGood.and(isCold.negate()))
+                .orElse(chosen);
+    }
+
     private static boolean hasStored(Status status, long id, long index) {
         ProgressStatus progress = status.progress().get(id);
         return progress != null && progress.match() >= index;

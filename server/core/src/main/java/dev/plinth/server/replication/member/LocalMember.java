@@ -38,6 +38,20 @@ public interface LocalMember {
         return null;
     }
 
+    /** Whether its process is still warming up. That takes a bounded time. */
+    default boolean isCold() {
+        return false;
+    }
+
+    /**
+     * Whether clients that can choose should still use another member: this one is cold, and a warm
+     * voter is connected. Once that was not so while there was a leader, it stays false. So members
+     * that start together do not lose their clients to the first that becomes warm.
+     */
+    default boolean defersToWarmVoter() {
+        return false;
+    }
+
     long committedIndex();
 
     /**

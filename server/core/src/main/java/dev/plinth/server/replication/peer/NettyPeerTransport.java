@@ -8,6 +8,7 @@ import dev.plinth.server.replication.peer.codec.StreamKind;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
+import dev.plinth.server.shared.lifecycle.Warmth;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
@@ -48,6 +49,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     private final Map<Long, Pipeline> remotes = new ConcurrentHashMap<>();
     private final Set<Long> knownMembers = new HashSet<>();
     private boolean isClosed;
+    private volatile Warmth warmth = Warmth.warm();
 
     /** The values of {@link #peers}. Looking one up there would box its ID for each message. */
     private volatile Peer[] listed = {};
@@ -89,6 +91,21 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     @Override
     public void refuseOlderMembersWhile(BooleanSupplier condition) {
         gate.refuseOlderMembersWhile(condition);
+    }
+
+    /** Lets the others know whether this process is warm. Call this before any is added. */
+    public void announce(Warmth ofProcess) {
+        warmth = ofProcess;
+        ofProcess.whenWarm(() -> peers.values().forEach(Peer::tellWarmth));
+    }
+
+    @Override
+    public boolean isCold(long memberId) {
+        if (memberId == surroundings.self().memberId()) {
+            return !warmth.isWarm();
+        }
+        Peer peer = peer(memberId);
+        return peer != null && peer.isCold();
     }
 
     public MessageGate gate() {
@@ -203,7 +220,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     }
 
     private void add(ClusterMember member) {
-        Peer peer = new Peer(member.id(), member.peerUrls(), surroundings, gate);
+        Peer peer = new Peer(member.id(), member.peerUrls(), surroundings, gate, warmth);
         peers.put(member.id(), peer);
         list();
         peer.start();

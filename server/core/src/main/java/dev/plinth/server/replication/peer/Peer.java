@@ -3,6 +3,7 @@ package dev.plinth.server.replication.peer;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.server.replication.peer.codec.StreamKind;
+import dev.plinth.server.shared.lifecycle.Warmth;
 import dev.plinth.server.state.cluster.MemberIds;
 import io.netty.channel.Channel;
 import io.netty.channel.EventLoop;
@@ -35,7 +36,15 @@ public final class Peer {
     private final EventLoop loop;
     private volatile List<String> urlTexts;
 
-    Peer(long memberId, List<String> peerUrls, PeerSurroundings surroundings, MessageGate gate) {
+    /**
+     * @param warmth that of this process
+     */
+    Peer(
+            long memberId,
+            List<String> peerUrls,
+            PeerSurroundings surroundings,
+            MessageGate gate,
+            Warmth warmth) {
         this.memberId = memberId;
         this.surroundings = surroundings;
         this.gate = gate;
@@ -45,8 +54,16 @@ public final class Peer {
         status = new PeerStatus(memberId, metrics, surroundings.clock(), surroundings.log());
         loop = surroundings.dialer().nextLoop();
         messageWriter =
-                new StreamWriter(memberId, StreamKind.MESSAGE, status, surroundings, metrics);
-        appendWriter = new StreamWriter(memberId, StreamKind.APPEND, status, surroundings, metrics);
+                new StreamWriter(
+                        memberId,
+                        StreamKind.MESSAGE,
+                        status,
+                        surroundings,
+                        metrics,
+                        () -> !warmth.isWarm());
+        appendWriter =
+                new StreamWriter(
+                        memberId, StreamKind.APPEND, status, surroundings, metrics, () -> false);
         messageReader = reader(StreamKind.MESSAGE);
         appendReader = reader(StreamKind.APPEND);
         pipeline = new Pipeline(memberId, urls, status, surroundings, metrics);
@@ -167,6 +184,15 @@ public final class Peer {
 
     OptionalLong activeSinceNanos() {
         return status.activeSinceNanos();
+    }
+
+    boolean isCold() {
+        return status.isCold();
+    }
+
+    /** Tells the member that this process has become warm. */
+    void tellWarmth() {
+        messageWriter.tellWarmth();
     }
 
     PeerMetrics metrics() {

@@ -14,6 +14,7 @@ final class PeerStatus {
     private long sinceNanos;
     private boolean isRefusalLogged;
     private volatile boolean isOlder;
+    private volatile boolean isCold;
 
     PeerStatus(long memberId, PeerMetrics metrics, Clock clock, Log log) {
         this.metrics = metrics;
@@ -55,6 +56,15 @@ final class PeerStatus {
     synchronized void setOlder(boolean older) {
         isOlder = older;
         isRefusalLogged &= older;
+    }
+
+    /** What its message stream has last said. */
+    boolean isCold() {
+        return isCold;
+    }
+
+    void setCold(boolean cold) {
+        isCold = cold;
     }
 
     /** Records that the member is kept out because it is older. */

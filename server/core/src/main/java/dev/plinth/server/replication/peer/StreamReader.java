@@ -7,6 +7,7 @@ import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.peer.codec.StreamDecoder;
 import dev.plinth.server.replication.peer.codec.StreamFormatException;
 import dev.plinth.server.replication.peer.codec.StreamKind;
+import dev.plinth.server.replication.peer.codec.WarmthNotice;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.replication.peer.http.PeerUrl;
@@ -290,6 +291,9 @@ final class StreamReader {
             }
             if (code == 200) {
                 decoder = kind.newDecoder(memberId, surroundings.self().memberId());
+                if (kind == StreamKind.MESSAGE) {
+                    status.setCold(false);
+                }
                 status.activate();
                 streamLog().info("established TCP streaming connection with remote peer");
                 if (HttpUtil.isTransferEncodingChunked(response)) {
@@ -314,7 +318,9 @@ final class StreamReader {
         }
 
         private void admit(Message message) {
-            if (gate.admits(message)) {
+            if (WarmthNotice.is(message)) {
+                status.setCold(WarmthNotice.saysCold(message));
+            } else if (gate.admits(message)) {
                 arrived.add(message);
             }
         }

@@ -4,6 +4,7 @@ import dev.plinth.raft.Message;
 import dev.plinth.server.handshake.Reasons;
 import dev.plinth.server.replication.peer.codec.StreamEncoder;
 import dev.plinth.server.replication.peer.codec.StreamKind;
+import dev.plinth.server.replication.peer.codec.WarmthNotice;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.wire.ChunkWriter;
@@ -15,6 +16,7 @@ import io.netty.channel.ChannelPromise;
 import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,6 +51,7 @@ final class StreamWriter {
         private final StreamEncoder encoder;
         private @Nullable ScheduledFuture<?> heartbeats;
         private int unwrittenHeartbeats;
+        private boolean hasSaidCold;
 
         Link(Channel channel, StreamEncoder encoder) {
             this.channel = channel;
@@ -64,7 +67,19 @@ final class StreamWriter {
                                     LINK_HEARTBEAT_NANOS,
                                     LINK_HEARTBEAT_NANOS,
                                     TimeUnit.NANOSECONDS);
+            tellWarmth();
             drain();
+        }
+
+        /** Bypasses the queue, which may drop messages. */
+        private void tellWarmth() {
+            if (isCold.getAsBoolean() != hasSaidCold) {
+                hasSaidCold = !hasSaidCold;
+                ByteBuf frame = chunks.begin(SHORT_MESSAGES_BYTES);
+                encoder.encode(WarmthNotice.of(hasSaidCold), frame);
+                chunks.write(frame, channel.newPromise());
+                chunks.flush();
+            }
         }
 
         private void beat() {
@@ -161,6 +176,7 @@ final class StreamWriter {
     private final PeerStatus status;
     private final PeerSurroundings surroundings;
     private final PeerMetrics metrics;
+    private final BooleanSupplier isCold;
 
     /** How many link heartbeats may remain unwritten before the connection counts as stalled. */
     private final long unwrittenHeartbeatsMax;
@@ -174,12 +190,17 @@ final class StreamWriter {
 
     private boolean isStopped;
 
+    /**
+     * @param isCold whether the stream must say that this process is cold
+     */
     StreamWriter(
             long memberId,
             StreamKind kind,
             PeerStatus status,
             PeerSurroundings surroundings,
-            PeerMetrics metrics) {
+            PeerMetrics metrics,
+            BooleanSupplier isCold) {
+        this.isCold = isCold;
         this.memberId = memberId;
         this.kind = kind;
         this.status = status;
@@ -274,6 +295,17 @@ final class StreamWriter {
             metrics.sendFailed();
         }
         streamLog().warn("lost TCP streaming connection with remote peer", "error", reason);
+    }
+
+    /** Tells the reader that this process has become warm. Any thread. */
+    void tellWarmth() {
+        Link current;
+        synchronized (this) {
+            current = link;
+        }
+        if (current != null) {
+            current.channel.eventLoop().execute(current::tellWarmth);
+        }
     }
 
     /** Closes the connection and accepts no new one. */

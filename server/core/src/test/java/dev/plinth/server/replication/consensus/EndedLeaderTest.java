@@ -5,10 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the followers do when the transport reports that the leader's process has ended. */
 final class EndedLeaderTest {
@@ -48,6 +51,26 @@ final class EndedLeaderTest {
         reportEnded();
         cluster.pass(SOON_NANOS);
         assertThat(cluster.leaderSeenBy(follower)).isNotEqualTo(leader);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void warmMemberLeadsAfterOneTick(int placesAfterLeader) {
+        int warm = (leader + placesAfterLeader) % 3;
+        cluster.cold.add(3 - leader - warm);
+        cluster.stop(leader);
+        reportEnded();
+        cluster.pass(OneMember.TICK_NANOS);
+        assertThat(cluster.leaderSeenBy(warm)).isEqualTo(warm);
+    }
+
+    @Test
+    void membersThatAreAllColdDoNotWait() {
+        cluster.cold.addAll(List.of(0, 1, 2));
+        cluster.stop(leader);
+        reportEnded();
+        cluster.pass(OneMember.TICK_NANOS);
+        assertThat(cluster.leaderSeenBy(follower)).isIn(follower, 3 - leader - follower);
     }
 
     @Test

@@ -61,6 +61,10 @@ final class MemberCluster implements AutoCloseable {
 
     final List<Sent> wire = new ArrayList<>();
     final List<RefusedException> refusals = new ArrayList<>();
+
+    /** The places of the members that are cold. */
+    final Set<Integer> cold = new HashSet<>();
+
     private final OneMember.ManualClock clock = new OneMember.ManualClock();
     private final List<OneMember> members = new ArrayList<>();
     private final Set<Integer> still = new HashSet<>();
@@ -121,6 +125,11 @@ final class MemberCluster implements AutoCloseable {
                 for (long removed : view.removed()) {
                     closeConnections(from, placeOf(removed));
                 }
+            }
+
+            @Override
+            public boolean isCold(long memberId) {
+                return cold.contains(placeOf(memberId));
             }
 
             @Override

@@ -17,6 +17,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Three members on one thread and one clock. To simulate a hanging sync, the test runs the other
@@ -32,6 +34,8 @@ class StalledDiskHandoverTest {
     private final Deque<Message> wire = new ArrayDeque<>();
     private final List<MemoryLog> logs = new ArrayList<>();
     private final List<OneMember> members = new ArrayList<>();
+
+    private long coldId;
 
     @BeforeEach
     void start() {
@@ -73,6 +77,11 @@ class StalledDiskHandoverTest {
         public void setMembers(ClusterView view) {}
 
         @Override
+        public boolean isCold(long memberId) {
+            return memberId == coldId;
+        }
+
+        @Override
         public OptionalLong connectedSinceNanos(long memberId) {
             return OptionalLong.of(0);
         }
@@ -101,6 +110,23 @@ class StalledDiskHandoverTest {
         assertThat(members.get(stalled).appliedIds)
                 .isEqualTo(others.getFirst().appliedIds)
                 .hasSize(2);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void successorIsTheWarmVoter(int placesAfterLeader) {
+        int stalled = leader();
+        int warm = (stalled + placesAfterLeader) % 3;
+        coldId = OneMember.id(3 - stalled - warm);
+        logs.get(stalled)
+                .duringNextSync(() ->
+                        passTime(
+                                stalled,
+                                othersThan(stalled),
+                                ELECTION_NANOS + OneMember.TICK_NANOS));
+        members.get(stalled).propose();
+        settle(members);
+        assertThat(leader()).isEqualTo(warm);
     }
 
     @Test

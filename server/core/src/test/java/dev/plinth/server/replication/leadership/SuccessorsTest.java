@@ -33,6 +33,15 @@ class SuccessorsTest {
     }
 
     @Test
+    void prefersAWarmVoterThatHasStoredTheProbe() {
+        Status status = leaderOf(voter(8, true), voter(9, true));
+        assertThat(Successors.preferWarm(status, 3, 8, id -> id == 3, _ -> true)).isEqualTo(2);
+        assertThat(Successors.preferWarm(status, 3, 9, id -> id == 3, _ -> true)).isEqualTo(3);
+        assertThat(Successors.preferWarm(status, 3, 8, id -> id == 3, id -> id != 2)).isEqualTo(3);
+        assertThat(Successors.preferWarm(status, 3, 8, _ -> true, _ -> true)).isEqualTo(3);
+    }
+
+    @Test
     void findsOneRightAfterAQuorumCheck() {
         Status status = leaderOf(voter(8, false), voter(9, false));
         assertThat(Successors.best(status, 0, _ -> true)).hasValue(3);

@@ -86,20 +86,24 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
         OpenedMember main = member.opened();
         ServerConfig config = main.around().config();
         long bytesMax = Math.min(BYTES_MAX, Runtime.getRuntime().maxMemory() / HEAP_PARTS);
-        return new SharedNetwork(
-                identity(main.consensus()),
-                main.membership()::view,
-                member.http().dialer(),
-                new Settings(
-                        new Links.Settings(
-                                TimeUnit.MILLISECONDS.toNanos(config.raft().tickMillis()),
-                                TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis()),
-                                bytesMax),
-                        config.peers().snapshotBytesPerSecond(),
-                        config.peers().isSnapshotRateFixed()),
-                paths,
-                main.around().clock(),
-                main.around().log());
+        SharedNetwork network =
+                new SharedNetwork(
+                        identity(main.consensus()),
+                        main.membership()::view,
+                        member.http().dialer(),
+                        new Settings(
+                                new Links.Settings(
+                                        TimeUnit.MILLISECONDS.toNanos(config.raft().tickMillis()),
+                                        TimeUnit.MILLISECONDS.toNanos(
+                                                config.raft().electionMillis()),
+                                        bytesMax),
+                                config.peers().snapshotBytesPerSecond(),
+                                config.peers().isSnapshotRateFixed()),
+                        paths,
+                        main.around().clock(),
+                        main.around().log());
+        network.links.askForColdMembers(member.transport()::isCold);
+        return network;
     }
 
     /**

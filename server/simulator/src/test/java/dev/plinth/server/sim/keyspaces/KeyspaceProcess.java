@@ -269,6 +269,7 @@ final class KeyspaceProcess {
         after(random.nextLong(links.tickNanos()), () -> tick(links));
         MemberReplicas replicas = replicas(links);
         PeerCalls peers = new PeerCalls(this);
+        links.askForColdMembers(peers::isCold);
         Keeper keeper =
                 new Keeper(
                         view,

@@ -28,6 +28,11 @@ record PeerCalls(KeyspaceProcess process) implements Peers, Members.Peers {
     }
 
     @Override
+    public boolean isCold(long memberId) {
+        return process.machine.isUp() && process.machine.up().transport().isCold(memberId);
+    }
+
+    @Override
     public CompletionStage<String> ask(ClusterMember member, long timeoutNanos) {
         return process.world
                 .wires
