@@ -28,6 +28,7 @@ import java.io.OutputStream;
 import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.function.BooleanSupplier;
@@ -193,6 +194,24 @@ public final class StewardSimulation {
         return 2 * intact > voters.size();
     }
 
+    /**
+     * Whether the last change of the voters is known to be committed only by members that are gone,
+     * and the former voters have no intact majority. Raft cannot leave that state.
+     */
+    private boolean hasLostLastChange() {
+        List<SimulatedPod> running = pods.stream().filter(pod -> pod.slot.isUp()).toList();
+        List<Long> known =
+                running.stream()
+                        .max(Comparator.comparingLong(pod -> pod.slot.member().appliedIndex()))
+                        .map(pod -> pod.slot.up().view().confState().voters())
+                        .orElse(cluster().confState().voters());
+        long intact =
+                running.stream()
+                        .filter(pod -> !pod.isInjured && known.contains(pod.volumeId))
+                        .count();
+        return !known.equals(cluster().confState().voters()) && 2 * intact <= known.size();
+    }
+
     private void kubelet() {
         for (SimulatedPod pod : pods) {
             if (!isWanted(pod)) {
@@ -267,7 +286,7 @@ public final class StewardSimulation {
                         return time.now() - settledAt[0] > SCRUB_NANOS
                                 || !hasIntactMajorityWithout(null)
                                 || (time.now() - began > HEAL_NANOS / 4
-                                        && wrongKeys.needsOperator());
+                                        && (wrongKeys.needsOperator() || hasLostLastChange()));
                     });
             if (!isSettled() || !hasIntactMajorityWithout(null)) {
                 // The stewards must do no harm in this state either.
