@@ -46,13 +46,24 @@ final class StepCheck {
 
     private record Look(int from, int at) {}
 
+    /**
+     * A change that a pod's process has begun.
+     *
+     * @param deadline by the pod's clock. The steward then gives up, a moment before its member
+     */
+    private record Change(int epoch, long deadline) {
+        boolean isOver(SimulatedPod by) {
+            return by.epoch() != epoch || by.slot.clock().monotonicNanos() - deadline > 0;
+        }
+    }
+
     /** A removal that was proposed, and the members on which its steward has relied. */
     private record Removal(
             long id, List<SimulatedPod> witnesses, List<LogRecord> logs, Entry committed) {}
 
     private final StewardSimulation world;
     private final Map<Look, Sighting> sightings = new HashMap<>();
-    private final Map<SimulatedPod, Integer> changing = new LinkedHashMap<>();
+    private final Map<SimulatedPod, Change> changing = new LinkedHashMap<>();
     private final Set<Long> startedIds = new HashSet<>();
     private final List<Removal> removals = new ArrayList<>();
     private final SortedMap<String, Integer> counts = new TreeMap<>();
@@ -244,15 +255,17 @@ final class StepCheck {
             SimulatedPod by, String kind, Supplier<CompletionStage<T>> call) {
         count(kind);
         world.time.tell(() -> by.name + ": " + kind);
-        changing.entrySet().removeIf(each -> each.getKey().epoch() != each.getValue());
+        changing.entrySet().removeIf(each -> each.getValue().isOver(each.getKey()));
         for (SimulatedPod other : changing.keySet()) {
             if (other == by || (knows(by, other) && knows(other, by))) {
                 violated("one at a time", by.name + " begins a change during one of " + other.name);
             }
         }
-        changing.put(by, by.epoch());
+        long timeoutNanos = by.slot.config().raft().requestTimeoutNanos();
+        Change begun = new Change(by.epoch(), by.slot.clock().monotonicNanos() + timeoutNanos);
+        changing.put(by, begun);
         CompletableFuture<T> result = call.get().toCompletableFuture();
-        var _ = result.whenComplete((_, _) -> changing.remove(by));
+        var _ = result.whenComplete((_, _) -> changing.remove(by, begun));
         return result;
     }
 
