@@ -327,7 +327,7 @@ public final class Nemesis {
         long nanos = random.nextLong(8 * SimulationOptions.SECOND);
         time.tell(() ->
                 "member %d: applies slowly for %.3f s".formatted(victim.index(), nanos / 1e9));
-        victim.slowDownApply(entries -> batchNanos + entries * entryNanos, nanos);
+        victim.stalls().slowDownApply(entries -> batchNanos + entries * entryNanos, nanos);
         flood.run();
     }
 
@@ -351,7 +351,7 @@ public final class Nemesis {
     }
 
     private void hang() {
-        victim().hangNextSync(random.nextLong(4 * options.electionNanos()));
+        victim().stalls().hangNextSync(random.nextLong(4 * options.electionNanos()));
     }
 
     /**

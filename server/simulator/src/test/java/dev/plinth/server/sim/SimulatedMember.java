@@ -3,7 +3,6 @@ package dev.plinth.server.sim;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
-import dev.plinth.raft.MessageType;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.WholeMember.Joining;
 import dev.plinth.server.boot.WholeMember.Loop;
@@ -15,6 +14,10 @@ import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.sim.files.DirectoryCheck;
+import dev.plinth.server.sim.process.EndedException;
+import dev.plinth.server.sim.process.JoinInterruption;
+import dev.plinth.server.sim.process.Pause;
+import dev.plinth.server.sim.process.Stalls;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.io.PosixException;
 import dev.plinth.walio.io.sim.PowerLossException;
@@ -24,7 +27,6 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.LongUnaryOperator;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -36,8 +38,6 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
 
     /** A resumed process has read its clients' backlog within this time. */
     private static final long BACKLOG_NANOS = 2_000_000;
-
-    private static final long HUNG_DISK_POLL_NANOS = 20 * SimulationOptions.MILLI;
 
     /** How a process ends. */
     public enum End {
@@ -78,15 +78,6 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         WholeMember open(WholeMember.Surroundings around) throws StartException;
     }
 
-    /** Thrown when the process ended in the middle of its work. */
-    private static final class EndedException extends RuntimeException {
-        private static final long serialVersionUID = 1L;
-
-        EndedException() {
-            super("ended", null, false, false);
-        }
-    }
-
     private final int index;
     private final Timeline time;
     private final SimulationOptions options;
@@ -96,6 +87,9 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     private final RandomGenerator random;
     private final SimulatedClock clock;
     private final LogChange logChange;
+    private final Pause pause;
+    private final Stalls stalls;
+    private final JoinInterruption joinInterruption;
     private final List<Runnable> onEnd = new ArrayList<>();
     private final List<Runnable> afterTurn = new ArrayList<>();
     private final List<Runnable> onStart = new ArrayList<>();
@@ -107,7 +101,6 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     private @Nullable Supervisor supervisor;
     private boolean isDamageExpected;
     private boolean isStopping;
-    private boolean isJoinInterrupted;
 
     /**
      * Counts the members that have used this slot. Each has its own URL and therefore its own ID.
@@ -118,23 +111,6 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     private long memberId;
     private @Nullable WholeMember member;
     private int life;
-    private long pausedSince;
-    private long pausedUntil;
-
-    /** Work that arrived while the process was paused. */
-    private final List<Runnable> held = new ArrayList<>();
-
-    private long hangNanos;
-
-    /**
-     * The process whose sync hangs. That call may still be on the stack after the process's end.
-     */
-    private int hangingLife;
-
-    private boolean isDiskHung;
-    private int blockedLoops;
-    private long slowUntil;
-    private LongUnaryOperator batchNanos = _ -> 0;
     private long batchEnd;
     private @Nullable MemoryCheck memory;
     private @Nullable ForwardedCheck forwarded;
@@ -165,6 +141,9 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         this.record = new LogRecord(time, committed);
         this.random = SimulationOptions.generator(options.seed(), 100 + index);
         this.clock = new SimulatedClock(time, 1 + options.drift() * (2 * random.nextDouble() - 1));
+        this.pause = new Pause(time, this::wakeLoops);
+        this.stalls = new Stalls(index, time, pause, this::isAlive);
+        this.joinInterruption = new JoinInterruption(this, time, options.electionNanos());
     }
 
     // --- state ---
@@ -219,7 +198,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         config = WholeMember.config(identity.flags(index, url()));
         disk = new SimulatedDisk();
         record = new LogRecord(time, committed);
-        isJoinInterrupted = options.faults().crash();
+        joinInterruption.plan(options.faults().crash());
         start();
     }
 
@@ -342,71 +321,40 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
 
     /** Pauses the process. Whatever is sent to it waits in its sockets until it resumes. */
     public void pause(long nanos) {
-        if (member != null && time.now() >= pausedUntil) {
-            pausedSince = time.now();
-            pausedUntil = time.now() + nanos;
-            time.after(nanos, this::resume);
+        if (member != null) {
+            pause.begin(nanos);
         }
     }
 
     /** Ends a pause before its time. */
     public void resumeNow() {
-        pausedUntil = Math.min(pausedUntil, time.now());
-        resume();
-    }
-
-    private void resume() {
-        if (time.now() < pausedUntil) {
-            return;
-        }
-        List<Runnable> arrived = List.copyOf(held);
-        held.clear();
-        arrived.forEach(Runnable::run);
-        wakeLoops();
+        pause.end();
     }
 
     @Override
     public void whenAwake(Runnable action) {
-        if (time.now() < pausedUntil) {
-            held.add(action);
-        } else {
-            action.run();
-        }
+        pause.whenAwake(action);
     }
 
     @Override
     public boolean wasAwakeAt(long nanos) {
-        return nanos < pausedSince || nanos >= pausedUntil;
+        return pause.wasAwakeAt(nanos);
     }
 
     /** Runs work on the member, unless that process has ended. Waits if the process is paused. */
     @Override
     public void call(int forLife, SimulatedNetwork.Work work) {
-        if (time.now() < pausedUntil) {
-            held.add(() -> time.after(random.nextLong(BACKLOG_NANOS), () -> run(forLife, work)));
-        } else {
+        if (pause.isAwake()) {
             run(forLife, work);
+        } else {
+            pause.whenAwake(
+                    () -> time.after(random.nextLong(BACKLOG_NANOS), () -> run(forLife, work)));
         }
     }
 
-    /** Makes the next sync of the log take this long, unless another one already hangs. */
-    public void hangNextSync(long nanos) {
-        hangNanos = nanos;
-    }
-
-    /** Makes every sync of the log hang from now on, or lets them go on. */
-    public void setDiskHung(boolean isHung) {
-        isDiskHung = isHung;
-    }
-
-    /**
-     * Slows down the apply loop for a while.
-     *
-     * @param nanosOfEntries how long a batch with so many entries takes
-     */
-    public void slowDownApply(LongUnaryOperator nanosOfEntries, long nanos) {
-        batchNanos = nanosOfEntries;
-        slowUntil = time.now() + nanos;
+    /** Makes syncs hang, or slows down the apply loop. */
+    public Stalls stalls() {
+        return stalls;
     }
 
     /** The disk, to inject errors. From now on, an injected error may end the member. */
@@ -424,8 +372,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     /** Cancels all planned faults. */
     void heal() {
         disk.faults().forgetPlans();
-        slowUntil = 0;
-        hangNanos = 0;
+        stalls.heal();
         isHealed = true;
         wakeLoops();
     }
@@ -462,7 +409,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     private void open(Opening opening) {
         int ownLife = ++life;
         isErrorExpected = false;
-        hangNanos = 0;
+        stalls.cancelHang();
         disk.makeDurableDirectory(config.identity().dataDir());
         disk.shareFinishedFiles();
         SimulatedDisk ownDisk = disk;
@@ -533,7 +480,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     private void leave(int ownLife) {
-        if (ownLife != life || member == null) {
+        if (!isAlive(ownLife)) {
             return;
         }
         if (supervisor == null) {
@@ -551,94 +498,34 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     @Override
     public Message receiving(Message message) {
         Objects.requireNonNull(forwarded).receiving(message);
-        List<Entry> entries = message.entries();
-        if (isJoinInterrupted && message.type() == MessageType.APP && entries.size() > 1) {
-            // A real history takes many messages, and one would hold all of ours.
-            return message.toBuilder().entries(entries.subList(0, entries.size() / 2)).build();
-        }
-        return message;
+        return joinInterruption.receiving(message);
     }
 
     private void afterBatch(int ownLife) {
         long entries = up().member().appliedIndex() - batchEnd;
         batchEnd += entries;
-        if (isJoinInterrupted && !up().view().members().isEmpty()) {
-            isJoinInterrupted = false;
-            if (!up().view().members().containsKey(memberId)) {
-                afterTurn(() -> interruptJoin(ownLife));
-            }
-        }
-        if (time.now() < slowUntil) {
-            block(ownLife, Math.min(slowUntil, time.now() + batchNanos.applyAsLong(entries)));
-        }
+        joinInterruption.afterBatch(ownLife);
+        stalls.afterBatch(ownLife, entries);
     }
 
-    /**
-     * Kills a new member after a checkpoint of a history in which it does not exist yet. Random
-     * crashes seldom hit that short time.
-     */
-    private void interruptJoin(int ownLife) {
-        run(ownLife, () -> up().backend().forceCommit());
-        if (ownLife == life) {
-            end(End.KILL);
-            int ended = life;
-            time.after(
-                    options.electionNanos(),
-                    () -> {
-                        if (life == ended) {
-                            start();
-                        }
-                    });
-        }
-    }
-
-    /** Holds the current loop in the middle of its turn, while everything else goes on. */
-    private void block(int ownLife, long until) {
-        blockedLoops++;
-        try {
-            time.passUntil(until);
-            while (life == ownLife && time.now() < pausedUntil) {
-                time.passUntil(pausedUntil);
-            }
-        } catch (Violation e) {
-            throw e;
-        } catch (RuntimeException e) {
-            // Another event has thrown it. It must neither end this member nor get lost with it.
-            throw new Violation("simulator", e);
-        } finally {
-            blockedLoops--;
-        }
-        if (life != ownLife || member == null) {
-            throw new EndedException();
-        }
+    private boolean isAlive(int ownLife) {
+        return life == ownLife && member != null;
     }
 
     private void beforeSync(int ownLife) {
-        if (life == ownLife && member != null) {
+        if (isAlive(ownLife)) {
             // A sole voter can apply entries and sync their snapshot in one turn, and the record
             // then forgets them.
-            observer().recordApplied(member.member().appliedIndex());
+            observer().recordApplied(member().appliedIndex());
         }
-        if (isStopping && (isDiskHung || hangNanos > 0)) {
+        if (isStopping && stalls.wouldHoldSync()) {
             // A hanging sync would let time pass for loops that have stopped. Raft's is then always
             // due, and the run would advance by nanoseconds.
-            hangNanos = 0;
+            stalls.cancelHang();
             ended(End.KILL);
             throw new EndedException();
         }
-        while (isDiskHung) {
-            block(ownLife, time.now() + HUNG_DISK_POLL_NANOS);
-        }
-        if (hangNanos == 0 || hangingLife == ownLife) {
-            return;
-        }
-        long until = time.now() + hangNanos;
-        hangNanos = 0;
-        hangingLife = ownLife;
-        time.tell(() -> "member %d: a sync hangs until %.3f".formatted(index, until / 1e9));
-        block(ownLife, until);
-        hangingLife = 0;
-        time.tell(() -> "member " + index + ": the sync goes on");
+        stalls.beforeSync(ownLife);
     }
 
     /** Ends the process, if it runs. */
@@ -648,13 +535,13 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
             return;
         }
         time.tell(() -> "member %d: %s".formatted(index, end));
-        if (end == End.STOP && (blockedLoops > 0 || time.now() < pausedUntil)) {
+        if (end == End.STOP && (stalls.holdsLoop() || !pause.isAwake())) {
             // It does not get to its shutdown.
             ended(End.KILL);
             return;
         }
         if (end == End.STOP) {
-            hangNanos = 0;
+            stalls.cancelHang();
             isStopping = true;
             run(life, present::stop);
             isStopping = false;
@@ -700,11 +587,11 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
 
     @Override
     public void run(int forLife, SimulatedNetwork.Work work) {
-        if (forLife != life || member == null) {
+        if (!isAlive(forLife)) {
             return;
         }
         try {
-            member.onSocket(() -> runUnchecked(work));
+            up().onSocket(() -> runUnchecked(work));
         } catch (Violation e) {
             throw e;
         } catch (EndedException e) {
@@ -727,7 +614,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
     }
 
     private void failed(int forLife, Throwable e) {
-        if (forLife != life || member == null) {
+        if (!isAlive(forLife)) {
             return;
         }
         if (isPowerLost(disk)) {
@@ -772,7 +659,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
 
     @Override
     public boolean isAwake() {
-        return time.now() >= pausedUntil;
+        return pause.isAwake();
     }
 
     @Override

@@ -74,7 +74,7 @@ public final class LastingFaults {
                     }
                 }
             }
-            case HUNG_DISK -> victim.setDiskHung(true);
+            case HUNG_DISK -> victim.stalls().setDiskHung(true);
             case LAGGING ->
                     network.slowDownTowards(index, SlowLink.lagging(3 * options.electionNanos()));
             case SLOW_LINK -> network.slowDownTowards(index, SlowLink.limited(10_000));
@@ -86,7 +86,7 @@ public final class LastingFaults {
         time.tell(() -> "no more lasting faults");
         network.heal();
         for (SimulatedMember member : members) {
-            member.setDiskHung(false);
+            member.stalls().setDiskHung(false);
             member.resumeNow();
             if (!member.isUp()) {
                 member.start();

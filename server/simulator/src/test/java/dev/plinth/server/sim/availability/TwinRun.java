@@ -145,7 +145,7 @@ final class TwinRun {
         // Until then, a hung disk keeps the timeline from returning.
         time.after(
                 schedule.nanos(),
-                () -> Arrays.stream(members).forEach(member -> member.setDiskHung(false)));
+                () -> Arrays.stream(members).forEach(member -> member.stalls().setDiskHung(false)));
     }
 
     private void call(long at, SimulatedMember member, Operation grant) {
@@ -176,7 +176,7 @@ final class TwinRun {
             case CUT_OFF -> setCut(follower, 0, true);
             case PAUSED -> follower.pause(schedule.nanos() - step.at());
             case CUT_FROM_FOLLOWERS -> setCut(follower, 1, true);
-            case HUNG_DISK -> follower.setDiskHung(true);
+            case HUNG_DISK -> follower.stalls().setDiskHung(true);
             case DELAYED, LAGGING, BURST -> network.slowDownTowards(follower.index(), step.link());
             case BURST_FOR_ALL -> {
                 for (int to = 1; to < members.length; to++) {
@@ -205,7 +205,7 @@ final class TwinRun {
     private void repair(SimulatedMember follower) {
         setCut(follower, 0, false);
         network.slowDownTowards(follower.index(), SlowLink.NONE);
-        follower.setDiskHung(false);
+        follower.stalls().setDiskHung(false);
         follower.resumeNow();
         if (!follower.isUp()) {
             follower.start();

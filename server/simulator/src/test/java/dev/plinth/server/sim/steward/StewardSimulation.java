@@ -101,7 +101,8 @@ public final class StewardSimulation {
         SimulatedNetwork[] later = new SimulatedNetwork[1];
         for (int i = 0; i < slots.length; i++) {
             int own = i;
-            HangingDisk disk = new HangingDisk(time, nanos -> slots[own].hangNextSync(nanos));
+            HangingDisk disk =
+                    new HangingDisk(time, nanos -> slots[own].stalls().hangNextSync(nanos));
             slots[i] =
                     new SimulatedMember(
                             i, time, options, (index, _) -> flags(index), later, committed, disk);
