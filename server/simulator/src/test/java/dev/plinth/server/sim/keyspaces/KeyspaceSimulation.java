@@ -241,11 +241,17 @@ public final class KeyspaceSimulation {
             // The operator does nothing meanwhile, so the trouble lasts.
             await(
                     other + " accepts a write beside " + victim,
-                    () -> !other.isActive() || acceptsWrite(other.store));
+                    () -> !other.isActive() || acceptsWrite(other.store) || hasTinyQuota(other));
         }
         world.count("isolation");
         world.present().forEach(machine -> machine.disk().faults().forgetPlans());
         recover();
+    }
+
+    /** A late call of the operator, such as an undelete, can bring one back after the recovery. */
+    private boolean hasTinyQuota(Tenant tenant) {
+        Keyspace keyspace = world.catalog().byClusterId(tenant.clusterId);
+        return keyspace != null && keyspace.quotaBytes() == KeyspaceOperator.TINY_QUOTA;
     }
 
     /** A tenant with a small quota writes several times as much to its log. */

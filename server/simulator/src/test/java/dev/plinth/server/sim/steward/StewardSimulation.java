@@ -196,13 +196,14 @@ public final class StewardSimulation {
     }
 
     /**
-     * Whether the last change of the voters is known to be committed only by members that are gone,
-     * and the former voters have no intact majority. Raft cannot leave that state.
+     * Whether the last change of the voters is known to be committed by no voter that runs, and the
+     * former voters have no intact majority. Raft cannot leave that state.
      */
     private boolean hasLostLastChange() {
         List<SimulatedPod> running = pods.stream().filter(pod -> pod.slot.isUp()).toList();
         List<Long> known =
                 running.stream()
+                        .filter(pod -> cluster().confState().voters().contains(pod.volumeId))
                         .max(Comparator.comparingLong(pod -> pod.slot.member().appliedIndex()))
                         .map(pod -> pod.slot.up().view().confState().voters())
                         .orElse(cluster().confState().voters());
