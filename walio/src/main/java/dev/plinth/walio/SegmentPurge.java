@@ -2,35 +2,95 @@ package dev.plinth.walio;
 
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.LockKind;
 import dev.plinth.walio.io.OpenFlag;
+import dev.plinth.walio.io.PosixException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Deletes unlocked segments, oldest first, and stops at the first locked one. Locks of this process
- * count too, so it never deletes a segment that replay needs.
+ * Unlocks the segments that replay no longer needs, and deletes them. A purge deletes the oldest
+ * first, and stops at the first locked one. Locks of this process count too, so it never deletes a
+ * segment that replay needs. Any thread.
  */
 final class SegmentPurge {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
     private final Disk disk;
     private final LogDirectory directory;
+    private final WalOptions options;
     private final SegmentAllocator allocator;
+    private final HeldSegments held;
 
-    SegmentPurge(Disk disk, LogDirectory directory, SegmentAllocator allocator) {
+    /** About how much was released since the limit last caused a purge. */
+    private final AtomicLong releasedBytes = new AtomicLong();
+
+    private volatile boolean isStopped;
+
+    SegmentPurge(
+            Disk disk,
+            LogDirectory directory,
+            WalOptions options,
+            SegmentAllocator allocator,
+            HeldSegments held) {
         this.disk = disk;
         this.directory = directory;
+        this.options = options;
         this.allocator = allocator;
+        this.held = held;
+    }
+
+    /** See {@link WriteAheadLog#releaseTo} and {@link WriteAheadLog#limitTo}. */
+    void releaseTo(long index) throws IOException {
+        List<SegmentFile> released = held.releaseTo(index);
+        HeldSegments.unlock(released);
+        if (releasedBytes.addAndGet(released.size() * allocator.sizes().current())
+                >= allocator.limitBytes() / SegmentAllocator.LIMIT_PARTS) {
+            releasedBytes.set(0);
+            allocator.add(this::purgeToLimit);
+        }
     }
 
     /**
-     * Deletes until {@code segmentsMax} are left; 0 keeps all. Returns the deleted files.
+     * Ends the purges that the limit causes. Closing the log runs the filler's remaining chores,
+     * and must succeed on a disk that refuses changes.
+     */
+    void stop() {
+        isStopped = true;
+    }
+
+    private void purgeToLimit() throws IOException {
+        if (isStopped) {
+            return;
+        }
+        try {
+            var _ = run(Integer.MAX_VALUE, allocator.limitBytes() / 2);
+        } catch (PosixException e) {
+            // Without a free descriptor, the files can wait for the next purge.
+            if (e.errno() != Errno.EMFILE && e.errno() != Errno.ENFILE) {
+                throw e;
+            }
+        }
+    }
+
+    /** See {@link WriteAheadLog#purge}. */
+    List<Path> run(int segmentsMax) throws IOException {
+        long wanted = allocator.sizes().reviewed();
+        long bytesMax =
+                wanted < options.segmentBytes() ? 2L * segmentsMax * wanted : Long.MAX_VALUE;
+        return run(segmentsMax, bytesMax);
+    }
+
+    /**
+     * Deletes until {@code segmentsMax} are left; 0 keeps all. Returns the deleted files. Two
+     * purges at once would try to delete the same file.
      *
      * @param bytesMax further unlocked segments are deleted while all together are larger
      */
-    List<Path> run(int segmentsMax, long bytesMax) throws IOException {
+    private synchronized List<Path> run(int segmentsMax, long bytesMax) throws IOException {
         List<Path> removed = new ArrayList<>();
         if (segmentsMax == 0 || !directory.hasLog()) { // A new log may not exist yet.
             return removed;

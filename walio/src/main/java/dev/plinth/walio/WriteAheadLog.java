@@ -4,14 +4,11 @@ import dev.plinth.walio.frame.Frame;
 import dev.plinth.walio.io.Check;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
-import dev.plinth.walio.io.Errno;
-import dev.plinth.walio.io.PosixException;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
@@ -56,15 +53,9 @@ import org.jspecify.annotations.Nullable;
  * {@link #close}. The other methods document their own rules.
  */
 public final class WriteAheadLog implements AutoCloseable {
-    private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
-
     /** An elastic log that needs more than this many segments of the right size is too large. */
     private static final int NEEDED_SEGMENTS_MAX = 8;
 
-    /** Freeing more than this at once would delay the commits of all logs on the disk. */
-    private static final long TRIMMED_BYTES_MAX = 1 << 20;
-
-    private final Disk disk;
     private final Clock clock;
     private final LogDirectory directory;
     private final WalOptions options;
@@ -74,26 +65,15 @@ public final class WriteAheadLog implements AutoCloseable {
     private final SegmentAllocator allocator;
     private final HeldSegments held;
     private final TailWriter tail;
+    private final SegmentRotation rotation;
+    private final SegmentPurge purge;
     private final AtomicReference<@Nullable Throwable> fence = new AtomicReference<>();
-
-    /** Two purges at once would try to delete the same file. */
-    private final Object purging = new Object();
-
-    /** About how much was released since the limit last caused a purge. */
-    private final AtomicLong releasedBytes = new AtomicLong();
-
-    private SegmentName tailName;
-
-    /** Where the first segment is until the log has its first records. */
-    private @Nullable Path unnamed;
 
     /** Index of the last entry or snapshot mark. The next segment's name contains it plus one. */
     private long lastSavedIndex;
 
     private SnapshotMark newestMark = SnapshotMark.START;
 
-    private byte[] lastState = new byte[64];
-    private int lastStateLength;
     private volatile boolean isClosed;
 
     private WriteAheadLog(
@@ -105,7 +85,6 @@ public final class WriteAheadLog implements AutoCloseable {
             Replay replay,
             SegmentAllocator allocator,
             HeldSegments held) {
-        this.disk = disk;
         this.clock = clock;
         this.directory = directory;
         this.options = options;
@@ -113,8 +92,18 @@ public final class WriteAheadLog implements AutoCloseable {
         this.replay = replay;
         this.allocator = allocator;
         this.held = held;
-        this.tailName = held.lastName();
         this.tail = new TailWriter(clock, timer, options, held.lastFile());
+        this.rotation =
+                new SegmentRotation(
+                        disk,
+                        clock,
+                        directory,
+                        options.observer(),
+                        this.metadata,
+                        allocator,
+                        held,
+                        tail);
+        this.purge = new SegmentPurge(disk, directory, options, allocator, held);
     }
 
     // ---- creating and opening ----
@@ -136,7 +125,7 @@ public final class WriteAheadLog implements AutoCloseable {
             throws IOException {
         WriteAheadLog log = createAtFirstCommit(disk, clock, directory, metadata, options);
         try {
-            log.nameFirst();
+            log.rotation.nameFirst();
             return log;
         } catch (IOException | RuntimeException e) {
             log.fence(e); // so that close() does not write
@@ -191,26 +180,9 @@ public final class WriteAheadLog implements AutoCloseable {
     }
 
     private void writeFirst(Path temporary) throws IOException {
-        putHead();
-        byte[] mark = RecordCodec.encode(SnapshotMark.START);
-        tail.put(Frame.TYPE_SNAPSHOT, mark, 0, mark.length);
+        rotation.putHead(SnapshotMark.START);
         writeBuffer();
-        unnamed = temporary;
-    }
-
-    /** Gives the first segment its final name, unless it has it. */
-    private void nameFirst() throws IOException {
-        Path temporary = unnamed;
-        if (temporary == null) {
-            return;
-        }
-        disk.rename(temporary, directory.resolve(tailName));
-        unnamed = null;
-        syncDirectory(directory.path());
-        Path parent = directory.path().toAbsolutePath().getParent();
-        if (parent != null) {
-            syncDirectory(parent);
-        }
+        rotation.beginUnnamed(temporary);
     }
 
     /**
@@ -283,11 +255,11 @@ public final class WriteAheadLog implements AutoCloseable {
         tail.goOn(recovery.last(), recovery.end(), recovery.crc());
         lastSavedIndex = found.lastSavedIndex();
         newestMark = found.snapshot();
-        found.state().ifPresent(state -> rememberState(state.bytes()));
+        found.state().ifPresent(state -> rotation.rememberState(state.bytes()));
         if (recovery.end() == 0) {
             // If syncs are off, a power loss can leave an empty segment. Without a head, no later
             // start could read from it.
-            putHead();
+            rotation.putHead(null);
         }
     }
 
@@ -357,7 +329,7 @@ public final class WriteAheadLog implements AutoCloseable {
     public void appendState(byte[] state) throws IOException {
         makeRoom(state.length);
         tail.put(Frame.TYPE_STATE, state, 0, state.length);
-        rememberState(state);
+        rotation.rememberState(state);
     }
 
     /**
@@ -394,7 +366,7 @@ public final class WriteAheadLog implements AutoCloseable {
         if (hasUncommitted()) {
             writeBuffer();
             try {
-                nameFirst();
+                rotation.nameFirst();
             } catch (IOException | RuntimeException | Error e) {
                 throw fence(e);
             }
@@ -406,14 +378,6 @@ public final class WriteAheadLog implements AutoCloseable {
         return tail.hasUncommitted();
     }
 
-    private void rememberState(byte[] state) {
-        if (state.length > lastState.length) {
-            lastState = new byte[state.length];
-        }
-        System.arraycopy(state, 0, lastState, 0, state.length);
-        lastStateLength = state.length;
-    }
-
     /**
      * Starts a new segment if this one is full and all of it is durable. Writes the buffer early if
      * the record does not fit. Until the first commit, the log has no name yet ({@link
@@ -421,7 +385,7 @@ public final class WriteAheadLog implements AutoCloseable {
      */
     private void makeRoom(int dataBytes) throws IOException {
         requireUsable();
-        if (!hasUncommitted() && unnamed == null && position() >= allocator.sizes().current()) {
+        if (!hasUncommitted() && rotation.isNamed() && position() >= allocator.sizes().current()) {
             cut(false, null);
         }
         if (!tail.hasRoomFor(dataBytes) && hasUncommitted()) {
@@ -444,9 +408,7 @@ public final class WriteAheadLog implements AutoCloseable {
     }
 
     /**
-     * Starts a new segment. At this point the old one is fully durable. The new one gets its final
-     * name only after its head is durable. From then on, the old one never changes, because others
-     * may link or copy it.
+     * Starts a new segment.
      *
      * @param isEarly whether the log leaves its segment for a smaller one
      * @param mark no entry follows it. The head repeats it, and the name has its index, so that a
@@ -455,63 +417,10 @@ public final class WriteAheadLog implements AutoCloseable {
     private void cut(boolean isEarly, @Nullable SnapshotMark mark) throws IOException {
         Check.that(!hasUncommitted(), "a segment ends with records that are not written");
         try {
-            trim();
-            SegmentAllocator.Prepared next = isEarly ? allocator.takeSmaller() : allocator.take();
-            SegmentName name =
-                    new SegmentName(
-                            tailName.sequence() + 1,
-                            mark == null ? lastSavedIndex + 1 : mark.index());
-            tail.goTo(next.file());
-            tailName = name;
-            Path temporary = hideFromEtcd(next.path());
-            putHead();
-            if (mark != null) {
-                byte[] data = RecordCodec.encode(mark);
-                tail.put(Frame.TYPE_SNAPSHOT, data, 0, data.length);
-            }
-            writeBuffer();
-            Path path = directory.resolve(name);
-            disk.rename(temporary, path);
-            syncDirectory(directory.path());
-            held.add(name, next.file());
-            options.observer().cut(path);
-            allocator.add(() ->
-                    LOG.log(allocator.routineLevel(), "created a new WAL segment: path={0}", path));
-        } catch (WalFencedException e) {
-            throw e;
+            rotation.rotate(isEarly, mark == null ? lastSavedIndex + 1 : mark.index(), mark);
         } catch (IOException | RuntimeException | Error e) {
             throw fence(e);
         }
-    }
-
-    /** Ends the segment with its last record, as etcd does. Readers also accept zeros after it. */
-    private void trim() throws IOException {
-        if (allocator.sizes().current() - position() <= TRIMMED_BYTES_MAX) {
-            tail.file().writer().ftruncate(position());
-        }
-    }
-
-    /** Durably renames an empty segment before it gets records, see {@link TemporaryFiles}. */
-    private Path hideFromEtcd(Path empty) throws IOException {
-        Path hidden = TemporaryFiles.forHead(empty);
-        disk.rename(empty, hidden);
-        syncDirectory(directory.path());
-        return hidden;
-    }
-
-    /** Adds the first records of a segment. With them, reading can begin at any segment. */
-    private void putHead() {
-        tail.putCrcRecord();
-        tail.put(Frame.TYPE_METADATA, metadata, 0, metadata.length);
-        if (lastStateLength > 0) {
-            tail.put(Frame.TYPE_STATE, lastState, 0, lastStateLength);
-        }
-    }
-
-    private void syncDirectory(Path path) throws IOException {
-        long started = clock.monotonicNanos();
-        disk.syncDirectory(path);
-        options.observer().synced(clock.monotonicNanos() - started);
     }
 
     // ---- shrinking ----
@@ -554,7 +463,7 @@ public final class WriteAheadLog implements AutoCloseable {
      */
     public void shrink(long durableIndex) throws IOException {
         commit();
-        if (!options.isElastic() || unnamed != null) {
+        if (!options.isElastic() || !rotation.isNamed()) {
             return;
         }
         SnapshotMark mark = newestMark;
@@ -662,13 +571,7 @@ public final class WriteAheadLog implements AutoCloseable {
      * thread.
      */
     public void releaseTo(long index) throws IOException {
-        List<SegmentFile> released = held.releaseTo(index);
-        HeldSegments.unlock(released);
-        if (releasedBytes.addAndGet(released.size() * segmentBytes())
-                >= allocator.limitBytes() / SegmentAllocator.LIMIT_PARTS) {
-            releasedBytes.set(0);
-            allocator.add(this::purgeToLimit);
-        }
+        purge.releaseTo(index);
     }
 
     /**
@@ -687,21 +590,6 @@ public final class WriteAheadLog implements AutoCloseable {
         allocator.limitTo(bytes);
     }
 
-    private void purgeToLimit() throws IOException {
-        // Closing runs the remaining chores, and must succeed on a disk that refuses changes.
-        if (isClosed) {
-            return;
-        }
-        try {
-            var _ = purge(Integer.MAX_VALUE, allocator.limitBytes() / 2);
-        } catch (PosixException e) {
-            // Without a free descriptor, the files can wait for the next purge.
-            if (e.errno() != Errno.EMFILE && e.errno() != Errno.ENFILE) {
-                throw e;
-            }
-        }
-    }
-
     /**
      * Deletes the oldest segments until at most {@code segmentsMax} are left; 0 keeps all. Stops at
      * the first segment that this or another process has locked. The filler then frees their space
@@ -714,16 +602,7 @@ public final class WriteAheadLog implements AutoCloseable {
      * @return the deleted files
      */
     public List<Path> purge(int segmentsMax) throws IOException {
-        long wanted = allocator.sizes().reviewed();
-        long bytesMax =
-                wanted < options.segmentBytes() ? 2L * segmentsMax * wanted : Long.MAX_VALUE;
-        return purge(segmentsMax, bytesMax);
-    }
-
-    private List<Path> purge(int segmentsMax, long bytesMax) throws IOException {
-        synchronized (purging) {
-            return new SegmentPurge(disk, directory, allocator).run(segmentsMax, bytesMax);
-        }
+        return purge.run(segmentsMax);
     }
 
     /**
@@ -737,14 +616,15 @@ public final class WriteAheadLog implements AutoCloseable {
         }
         try {
             if (!isFenced()) {
-                if (unnamed == null) {
+                if (rotation.isNamed()) {
                     commit();
                 } else {
-                    disk.unlink(unnamed);
+                    rotation.removeUnnamed();
                 }
             }
         } finally {
             isClosed = true;
+            purge.stop();
             tail.free();
             try {
                 allocator.close();
@@ -762,7 +642,7 @@ public final class WriteAheadLog implements AutoCloseable {
     public String toString() {
         return directory.path()
                 + " at "
-                + tailName.fileName()
+                + rotation.tailName().fileName()
                 + ":"
                 + position()
                 + " ("

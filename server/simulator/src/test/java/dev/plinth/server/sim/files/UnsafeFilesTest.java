@@ -29,14 +29,17 @@ class UnsafeFilesTest {
         HEAD_UNDER_ETCDS_NAME(
                 REUSED,
                 in(
-                        "WriteAheadLog",
+                        "SegmentRotation",
                         "hideFromEtcd",
                         PlantedBug.atStart(code -> code.aload(1).areturn()))),
 
         /** A power loss can give etcd's name back to a segment that has its head. */
         RENAME_BEFORE_HEAD_NOT_SYNCED(
                 REUSED,
-                in("WriteAheadLog", "hideFromEtcd", replacing("syncDirectory", CodeBuilder::pop2))),
+                in(
+                        "SegmentRotation",
+                        "hideFromEtcd",
+                        replacing("syncDirectory", CodeBuilder::pop2))),
 
         /** A power loss can bring back the files of Plinth 0.4.0 that a start has removed. */
         REMOVAL_OF_LEFTOVERS_NOT_SYNCED(

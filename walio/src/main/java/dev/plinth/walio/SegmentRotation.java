@@ -1,0 +1,169 @@
+package dev.plinth.walio;
+
+import dev.plinth.walio.frame.Frame;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Moves the log from one segment to the next: ends the old one, writes the head of the new one, and
+ * gives it its name. A segment gets its final name only after its head is durable. From then on,
+ * the one before never changes, because others may link or copy it.
+ *
+ * <p>After an exception, the state of the disk is unknown. Only the log writer uses this.
+ */
+final class SegmentRotation {
+    private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
+
+    /** Freeing more than this at once would delay the commits of all logs on the disk. */
+    private static final long TRIMMED_BYTES_MAX = 1 << 20;
+
+    private final Disk disk;
+    private final Clock clock;
+    private final LogDirectory directory;
+    private final WalObserver observer;
+    private final byte[] metadata;
+    private final SegmentAllocator allocator;
+    private final HeldSegments held;
+    private final TailWriter tail;
+
+    private SegmentName tailName;
+
+    /** Where the first segment is until the log has its first records. */
+    private @Nullable Path unnamed;
+
+    private byte[] lastState = new byte[64];
+    private int lastStateLength;
+
+    SegmentRotation(
+            Disk disk,
+            Clock clock,
+            LogDirectory directory,
+            WalObserver observer,
+            byte[] metadata,
+            SegmentAllocator allocator,
+            HeldSegments held,
+            TailWriter tail) {
+        this.disk = disk;
+        this.clock = clock;
+        this.directory = directory;
+        this.observer = observer;
+        this.metadata = metadata;
+        this.allocator = allocator;
+        this.held = held;
+        this.tail = tail;
+        this.tailName = held.lastName();
+    }
+
+    /** Keeps a copy of the newest hard state for the next head. */
+    void rememberState(byte[] state) {
+        if (state.length > lastState.length) {
+            lastState = new byte[state.length];
+        }
+        System.arraycopy(state, 0, lastState, 0, state.length);
+        lastStateLength = state.length;
+    }
+
+    /**
+     * Adds the first records of a segment. With them, reading can begin at any segment.
+     *
+     * @param mark follows them, unless it is null
+     */
+    void putHead(@Nullable SnapshotMark mark) {
+        tail.putCrcRecord();
+        tail.put(Frame.TYPE_METADATA, metadata, 0, metadata.length);
+        if (lastStateLength > 0) {
+            tail.put(Frame.TYPE_STATE, lastState, 0, lastStateLength);
+        }
+        if (mark != null) {
+            byte[] data = RecordCodec.encode(mark);
+            tail.put(Frame.TYPE_SNAPSHOT, data, 0, data.length);
+        }
+    }
+
+    /** Notes that the first segment of a new log still has a temporary name. */
+    void beginUnnamed(Path temporary) {
+        unnamed = temporary;
+    }
+
+    /** Whether the log exists for other programs and for the next start. */
+    boolean isNamed() {
+        return unnamed == null;
+    }
+
+    /** Gives the first segment its final name, unless it has it. */
+    void nameFirst() throws IOException {
+        Path temporary = unnamed;
+        if (temporary == null) {
+            return;
+        }
+        disk.rename(temporary, directory.resolve(tailName));
+        unnamed = null;
+        syncDirectory(directory.path());
+        Path parent = directory.path().toAbsolutePath().getParent();
+        if (parent != null) {
+            syncDirectory(parent);
+        }
+    }
+
+    /** Deletes the first segment, unless it has its final name. */
+    void removeUnnamed() throws IOException {
+        if (unnamed != null) {
+            disk.unlink(unnamed);
+        }
+    }
+
+    /** The final name of the segment that takes the writes. */
+    SegmentName tailName() {
+        return tailName;
+    }
+
+    /**
+     * Starts a new segment. The old one must be fully durable.
+     *
+     * @param isEarly whether the log leaves its segment for a smaller one
+     * @param firstIndex the index in the new segment's name
+     * @param mark see {@link #putHead}
+     */
+    void rotate(boolean isEarly, long firstIndex, @Nullable SnapshotMark mark) throws IOException {
+        trim();
+        SegmentAllocator.Prepared next = isEarly ? allocator.takeSmaller() : allocator.take();
+        SegmentName name = new SegmentName(tailName.sequence() + 1, firstIndex);
+        tail.goTo(next.file());
+        tailName = name;
+        Path temporary = hideFromEtcd(next.path());
+        putHead(mark);
+        tail.commit();
+        allocator.committed(tail.position());
+        Path path = directory.resolve(name);
+        disk.rename(temporary, path);
+        syncDirectory(directory.path());
+        held.add(name, next.file());
+        observer.cut(path);
+        allocator.add(() ->
+                LOG.log(allocator.routineLevel(), "created a new WAL segment: path={0}", path));
+    }
+
+    /** Ends the segment with its last record, as etcd does. Readers also accept zeros after it. */
+    private void trim() throws IOException {
+        if (allocator.sizes().current() - tail.position() <= TRIMMED_BYTES_MAX) {
+            tail.file().writer().ftruncate(tail.position());
+        }
+    }
+
+    /** Durably renames an empty segment before it gets records, see {@link TemporaryFiles}. */
+    private Path hideFromEtcd(Path empty) throws IOException {
+        Path hidden = TemporaryFiles.forHead(empty);
+        disk.rename(empty, hidden);
+        syncDirectory(directory.path());
+        return hidden;
+    }
+
+    private void syncDirectory(Path path) throws IOException {
+        long started = clock.monotonicNanos();
+        disk.syncDirectory(path);
+        observer.synced(clock.monotonicNanos() - started);
+    }
+}
