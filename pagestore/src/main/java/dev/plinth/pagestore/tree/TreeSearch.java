@@ -59,6 +59,7 @@ public final class TreeSearch {
             if (depth == Pages.DEPTH_MAX) {
                 throw tooDeep(pages, page);
             }
+            prefetch(map, page);
             if (estimates && upper != NO_ELEMENT) {
                 estimate = KeyEstimate.between(map, element, upper, key, keyLength);
             }
@@ -73,8 +74,7 @@ public final class TreeSearch {
     /**
      * Loads a page's first elements together with its header, so that the processor waits for the
      * memory once instead of several times. Java has no prefetch instruction, but the processor
-     * also overlaps loads that do not depend on each other. This is for {@link Descent}: a get
-     * needs too few of the elements to gain from it.
+     * also overlaps loads that do not depend on each other.
      */
     static void prefetch(MemorySegment map, long page) {
         int sum = 0;
