@@ -74,6 +74,9 @@ final class Assembly {
     /** How often to look for requests that have waited too long. */
     private static final long EXPIRY_SECONDS = 1;
 
+    /** How long an inherited socket waits for its listener. */
+    private static final long UNCLAIMED_SECONDS = 30;
+
     private final Surroundings around;
     private final ServerConfig config;
     private final Log log;
@@ -111,7 +114,7 @@ final class Assembly {
     }
 
     /** Starts everything. Clients are served once the cluster knows this member. */
-    void start(Engine opened) throws StartException {
+    OpenedMember start(Engine opened) throws StartException {
         ThreadPools pools = new ThreadPools(parts, cores());
         MemberThreads threads =
                 new MemberThreads(
@@ -244,6 +247,13 @@ final class Assembly {
                 () ->
                         extensions.stopping(
                                 !lifecycle.isToStartAgain() && !lifecycle.stopped().isDone()));
+        // The keyspaces open their ports in the background. One may have been deleted meanwhile.
+        var _ =
+                services.threads()
+                        .timer()
+                        .schedule(
+                                ports.table()::closeUnclaimed, UNCLAIMED_SECONDS, TimeUnit.SECONDS);
+        return wired.files();
     }
 
     private Fairness fairness(ServiceContext main) {

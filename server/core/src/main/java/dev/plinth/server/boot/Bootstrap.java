@@ -5,6 +5,7 @@ import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.EngineOpener;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.boot.extension.StartingMember;
 import dev.plinth.server.boot.formation.ClusterPlan;
@@ -14,6 +15,7 @@ import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.boot.process.LifeLog;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.outbound.Routes;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
@@ -33,10 +35,10 @@ import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.server.state.storage.StorageCheck;
+import dev.plinth.walio.WritePath;
 import dev.plinth.walio.check.LinuxSystemView;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
-import dev.plinth.walio.io.LinuxDisk;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.List;
@@ -55,13 +57,21 @@ public final class Bootstrap {
 
     private final Extensions extensions;
 
-    private final Disk disk = new LinuxDisk();
+    private final StartContext context;
+    private final Disk disk;
     private final Clock clock;
     private final Metrics metrics = new Metrics();
 
     Bootstrap(
-            ServerConfig config, Clock clock, Log log, Lifecycle lifecycle, Extensions extensions) {
+            ServerConfig config,
+            Clock clock,
+            Log log,
+            Lifecycle lifecycle,
+            Extensions extensions,
+            StartContext context) {
         this.extensions = extensions;
+        this.context = context;
+        this.disk = context.disk();
         this.config = config;
         this.clock = clock;
         this.log = log;
@@ -94,7 +104,7 @@ public final class Bootstrap {
             try {
                 // A new object, because this one's metrics still read the parts of the failed
                 // start.
-                return new Bootstrap(config, clock, log, lifecycle, extensions)
+                return new Bootstrap(config, clock, log, lifecycle, extensions, context)
                         .start(dir, String.valueOf(e.getMessage()));
             } catch (StartException refused) {
                 refused.addSuppressed(e);
@@ -117,11 +127,15 @@ public final class Bootstrap {
                             config.listeners().reusePort(),
                             Scheduling::urgently);
             parts.onClose("sockets", sockets);
-            BoundPorts ports = new BoundPorts(config.listeners(), sockets, log);
+            parts.onClose("successor", context.onFilesClosed()::run);
+            SocketTable table = context.inheritance().sockets();
+            parts.onClose("inherited sockets", table::closeUnclaimed);
+            BoundPorts ports = new BoundPorts(config.listeners(), sockets, table);
             parts.onClose("ports", ports);
             ports.bind(dir.root());
             // As in etcd, the ports for metrics open when the files are open.
-            PortCheck.check(config.listeners().metrics(), config.listeners().reusePort());
+            PortCheck.check(
+                    table.toBind(config.listeners().metrics()), config.listeners().reusePort());
             if (damage == null) {
                 new StorageCheck(new LinuxSystemView(disk), metrics, log).run(config);
                 life.settings(dir.hasWal());
@@ -139,8 +153,9 @@ public final class Bootstrap {
                             clock,
                             metrics,
                             log);
-            open(around, cluster, sockets, ports, peerPort, parts);
+            OpenedMember member = open(around, cluster, sockets, ports, peerPort, parts);
             parts.onClose("first line", life::closing);
+            context.onStarted().accept(member, sockets);
             return parts;
         } catch (StartException | RuntimeException | Error e) {
             parts.close();
@@ -167,7 +182,7 @@ public final class Bootstrap {
                         new SecureRandom(),
                         lookups,
                         log);
-        return new PeerPort(config, sockets, ports.peer(), security, metrics, clock, log);
+        return new PeerPort(config, sockets, ports, security, metrics, clock, log);
     }
 
     private ClusterPlan plan(PeerPort peerPort) throws StartException {
@@ -181,7 +196,7 @@ public final class Bootstrap {
                 : new NewCluster(found).plan(remote);
     }
 
-    private void open(
+    private OpenedMember open(
             Surroundings around,
             @Nullable ClusterPlan plan,
             SocketLoops sockets,
@@ -189,20 +204,34 @@ public final class Bootstrap {
             PeerPort peerPort,
             RunningParts parts)
             throws StartException {
+        WritePath inherited = context.inheritance().writePath();
+        EngineOptions options = context.options();
+        if (inherited != null) {
+            // The old process has just used the database, so its pages are cached.
+            options =
+                    new EngineOptions(
+                            options.wal().withWritePath(inherited),
+                            options.database().withPopulate(false),
+                            options.backend(),
+                            options.memoryBytes(),
+                            options.exactSnapshotCountMax());
+        }
         Engine engine =
                 new EngineOpener(
                                 around.config(),
-                                EngineOptions.SERVER.forMemory(
-                                        MemoryPlan.ofProcess(), MemberCore::memoryBytes),
+                                options.forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes),
                                 disk,
                                 clock,
                                 new LogMetrics(metrics),
                                 log)
                         .open(around.dir(), plan, parts);
         // To open the store, all keys were sorted. That has left garbage in the old generation,
-        // which otherwise would not be collected for a long time.
-        System.gc();
-        new Assembly(around, lifecycle, parts, sockets, ports, peerPort, extensions).start(engine);
+        // which otherwise would not be collected for a long time. A hand-over has saved the index.
+        if (inherited == null) {
+            System.gc();
+        }
+        return new Assembly(around, lifecycle, parts, sockets, ports, peerPort, extensions)
+                .start(engine);
     }
 
     private record Starting(

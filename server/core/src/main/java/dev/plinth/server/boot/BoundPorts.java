@@ -1,16 +1,14 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.files.AbsolutePath;
-import dev.plinth.server.replication.peer.http.PeerListener;
 import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.sockets.ListeningSocket;
 import java.io.IOException;
-import java.net.SocketAddress;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
@@ -27,17 +25,22 @@ import org.jspecify.annotations.Nullable;
  */
 final class BoundPorts implements AutoCloseable {
     private final SocketLoops loops;
-    private final Log log;
+    private final SocketTable table;
     private final List<Port> peer;
     private final List<Port> client;
     private final List<Port> clientHttp;
 
-    BoundPorts(ServerConfig.Listeners urls, SocketLoops loops, Log log) {
+    BoundPorts(ServerConfig.Listeners urls, SocketLoops loops, SocketTable table) {
         this.loops = loops;
-        this.log = log;
+        this.table = table;
         peer = urls.peer().stream().map(url -> new Port(url, true)).toList();
         client = urls.client().stream().map(url -> new Port(url, false)).toList();
         clientHttp = urls.clientHttp().stream().map(url -> new Port(url, false)).toList();
+    }
+
+    /** Has these sockets, and those that the member opens later. */
+    SocketTable table() {
+        return table;
     }
 
     List<Port> peer() {
@@ -113,27 +116,16 @@ final class BoundPorts implements AutoCloseable {
         synchronized ListeningSocket socket() throws StartException {
             if (socket == null) {
                 try {
-                    socket = bind(PortCheck.address(url, loops));
+                    socket =
+                            table.listen(
+                                    url,
+                                    isForPeers ? SocketTable.Use.PEERS : SocketTable.Use.CLIENTS,
+                                    loops);
                 } catch (IOException e) {
                     throw new StartException(PortCheck.failure(url, e), e);
                 }
-                // Any later, and this might remove the file of the member's next process.
-                var _ =
-                        socket.channel()
-                                .closeFuture()
-                                .addListener(_ -> PortCheck.removeSocket(url, log));
             }
             return socket;
-        }
-
-        private ListeningSocket bind(SocketAddress address) throws IOException {
-            return isForPeers
-                    ? PeerListener.bind(
-                            address,
-                            loops.peerLoop(),
-                            loops.serverChannel(address),
-                            loops.listeningOptions(address))
-                    : loops.bind(address);
         }
 
         /** Closes each connection at once, until a listener takes over. */

@@ -3,12 +3,14 @@ package dev.plinth.server.boot;
 import com.google.protobuf.StringValue;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.http.HttpListener;
 import dev.plinth.server.clients.listener.ClientListener;
+import dev.plinth.server.clients.listener.ConnectionDrain;
 import dev.plinth.server.clients.listener.ConnectionLimit;
 import dev.plinth.server.clients.listener.Destination;
 import dev.plinth.server.clients.listener.ListenerOptions;
@@ -28,6 +30,7 @@ import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.ProcessMetrics;
 import dev.plinth.server.shared.sockets.ListeningSocket;
 import dev.plinth.server.shared.tls.ListenerSecurity;
+import dev.plinth.walio.io.SystemClock;
 import io.grpc.MethodDescriptor;
 import io.netty.channel.Channel;
 import java.io.IOException;
@@ -72,7 +75,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private final ExecutorService lookups;
     private final @Nullable ConnectionLimit connections;
     private final List<ClientListener> listeners = new ArrayList<>();
-    private final List<AutoCloseable> httpListeners = new ArrayList<>();
+    private final List<HttpListener> httpListeners = new ArrayList<>();
 
     private final MemberRouter router = new MemberRouter();
     private final SharedServices shared;
@@ -194,7 +197,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                                         screen.handle(request, uri, response, identity));
                 ListeningSocket socket;
                 try {
-                    socket = transport.bind(PortCheck.address(url, transport));
+                    socket = ports.table().listen(url, SocketTable.Use.CLIENTS, transport);
                 } catch (IOException e) {
                     throw new StartException(PortCheck.failure(url, e), e);
                 }
@@ -204,7 +207,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                                 security.ofMetrics(url),
                                 Router.to(new Destination(null, http)),
                                 null));
-                httpListeners.add(() -> PortCheck.removeSocket(url, log));
+
                 log.info("serving metrics", "address", url.text());
             }
         }
@@ -344,7 +347,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         }
         ListeningSocket socket;
         try {
-            socket = transport.bind(PortCheck.address(url, transport));
+            socket = ports.table().listen(url, SocketTable.Use.KEYSPACE, transport);
         } catch (IOException e) {
             throw new IOException(PortCheck.failure(url, e), e);
         }
@@ -441,20 +444,38 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     @Override
     public void close() {
         List<ClientListener> open;
-        List<AutoCloseable> openHttp;
+        List<HttpListener> openHttp;
 
         synchronized (this) {
             isClosed = true;
             open = List.copyOf(listeners);
             openHttp = List.copyOf(httpListeners);
         }
-        for (AutoCloseable listener : openHttp) {
-            try {
-                listener.close();
-            } catch (Exception e) {
-                log.error("failed to stop", e, "part", "http listener");
-            }
+        if (ports.table().isHandedOver()) {
+            handOver(open, openHttp);
+        } else {
+            stop(open, openHttp);
         }
+        shared.close();
+        lookups.shutdownNow();
+    }
+
+    /** New connections wait in the kernel for the next process. */
+    private void handOver(List<ClientListener> open, List<HttpListener> openHttp) {
+        ports.table().stopAccepting();
+        transport.awaitAccepted();
+        List<Channel> all = new ArrayList<>();
+        open.forEach(listener -> all.addAll(listener.connections()));
+        openHttp.forEach(listener -> all.addAll(listener.connections()));
+        int cut = ConnectionDrain.run(all, new SystemClock());
+        if (cut > 0) {
+            log.warn("hand-over: stopped waiting for running calls", "connections", cut);
+        }
+        log.info("hand-over: ended the connections of clients", "connections", all.size());
+    }
+
+    private void stop(List<ClientListener> open, List<HttpListener> openHttp) {
+        openHttp.forEach(HttpListener::close);
         open.forEach(ClientListener::acceptNoMore);
         // A member that was never ready has clients that still wait.
         ports.client().forEach(BoundPorts.Port::close);
@@ -469,9 +490,6 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                 listener.close();
             }
         }
-
-        shared.close();
-        lookups.shutdownNow();
     }
 
     private void awaitCalls() {

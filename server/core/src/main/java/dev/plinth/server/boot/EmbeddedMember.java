@@ -111,7 +111,15 @@ public final class EmbeddedMember implements AutoCloseable {
                 };
         // Only a standalone server speaks for its process, so this tells systemd nothing.
         Lifecycle lifecycle = new Lifecycle(log, fail, _ -> {});
-        RunningParts parts = new Bootstrap(config, clock, log, lifecycle, extensions).start();
+        RunningParts parts =
+                new Bootstrap(
+                                config,
+                                clock,
+                                log,
+                                lifecycle,
+                                extensions,
+                                StartContext.ofEmbedded(log))
+                        .start();
         EmbeddedMember member = new EmbeddedMember(parts, lifecycle);
         // On a new thread, because the member's own threads end while it closes.
         var _ =

@@ -3,6 +3,7 @@ package dev.plinth.server.boot;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.boot.extension.StartingMember;
 import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.outbound.Connector;
 import dev.plinth.server.outbound.Routes;
@@ -50,7 +51,6 @@ import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.socket.nio.NioDomainSocketChannel;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.SocketAddress;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
@@ -67,6 +67,7 @@ final class PeerPort {
     private final ServerConfig config;
     private final SocketLoops sockets;
     private final List<BoundPorts.Port> ports;
+    private final SocketTable table;
     private final PeerSecurity security;
     private final NetworkMetrics metrics;
     private final Clock clock;
@@ -87,14 +88,15 @@ final class PeerPort {
     PeerPort(
             ServerConfig config,
             SocketLoops sockets,
-            List<BoundPorts.Port> ports,
+            BoundPorts ports,
             PeerSecurity security,
             Metrics metrics,
             Clock clock,
             Log log) {
         this.config = config;
         this.sockets = sockets;
-        this.ports = ports;
+        this.ports = ports.peer();
+        this.table = ports.table();
         this.security = security;
         this.metrics = new NetworkMetrics(metrics);
         this.clock = clock;
@@ -261,7 +263,12 @@ final class PeerPort {
                     "peer listener",
                     () -> {
                         log.info("stopping serving peer traffic", "address", address);
-                        listener.close();
+                        if (table.isHandedOver()) {
+                            // The event loops stay until the next process has started.
+                            listener.closeWithConnections();
+                        } else {
+                            listener.close();
+                        }
                         log.info("stopped serving peer traffic", "address", address);
                     });
             log.info("serving peer traffic", "address", address);
@@ -279,12 +286,7 @@ final class PeerPort {
 
     private ListeningSocket bind(ListenUrl url) throws StartException {
         try {
-            SocketAddress address = PortCheck.address(url, sockets);
-            return PeerListener.bind(
-                    address,
-                    sockets.peerLoop(),
-                    sockets.serverChannel(address),
-                    sockets.listeningOptions(address));
+            return table.listen(url, SocketTable.Use.PEERS, sockets);
         } catch (IOException e) {
             throw new StartException(PortCheck.failure(url, e), e);
         }

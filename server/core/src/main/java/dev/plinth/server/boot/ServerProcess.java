@@ -6,6 +6,9 @@ import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.boot.process.LogSetup;
 import dev.plinth.server.boot.process.ProcessEnd;
 import dev.plinth.server.boot.process.VersionReport;
+import dev.plinth.server.boot.takeover.HandOver;
+import dev.plinth.server.boot.takeover.Inheritance;
+import dev.plinth.server.boot.takeover.TakeOver;
 import dev.plinth.server.boot.warmup.WarmUp;
 import dev.plinth.server.secrets.Secrets;
 import dev.plinth.server.shared.config.AdvertisedHost;
@@ -31,9 +34,11 @@ import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs {@code plinth server}: reads the command line, starts the member and waits for its end.
@@ -43,6 +48,9 @@ import java.util.Map;
 final class ServerProcess {
     private static final int USAGE = 2;
     private static final int FAILED = 1;
+
+    /** How long a take-over may warm up. */
+    private static final Duration WARM_UP_LIMIT = Duration.ofMinutes(3);
 
     private final Map<String, String> environment;
     private final LogSink sink = SinkLoggerFinder.processSink();
@@ -103,7 +111,23 @@ final class ServerProcess {
         }
         FlagWarnings.tell(config, log);
         logRunning(arguments);
-        return serve(config, extensions);
+        WarmUp warmUp = WarmUp.of(config, new SystemClock(), log);
+        if (!values.asksToTakeOver()) {
+            return serve(config, extensions, warmUp, Inheritance.none(log), null);
+        }
+        TakeOver takeOver = new TakeOver(config, environment, new SystemClock(), log);
+        Inheritance inherited;
+        try {
+            inherited =
+                    takeOver.run(() -> {
+                        warmUp.runToEnd(WARM_UP_LIMIT);
+                        Rehearsal.run(new SystemClock(), log);
+                    });
+        } catch (StartException e) {
+            log.fatal("take-over: refused", "error", shown(e));
+            return FAILED;
+        }
+        return serve(config, extensions, warmUp, inherited, takeOver);
     }
 
     /**
@@ -150,8 +174,12 @@ final class ServerProcess {
         return config;
     }
 
-    private int serve(ServerConfig config, Extensions extensions) {
-        WarmUp warmUp = WarmUp.of(config, new SystemClock(), log);
+    private int serve(
+            ServerConfig config,
+            Extensions extensions,
+            WarmUp warmUp,
+            Inheritance first,
+            @Nullable TakeOver takeOver) {
         warmUp.memberStarts();
         if (config.identity().wasDataDirDefaulted()) {
             log.warn(
@@ -160,6 +188,7 @@ final class ServerProcess {
                     config.identity().dataDir().toString());
         }
         try {
+            Inheritance inherited = first;
             while (true) {
                 Lifecycle lifecycle =
                         new Lifecycle(
@@ -170,6 +199,9 @@ final class ServerProcess {
                 lifecycle.starting();
 
                 var _ = lifecycle.serving().thenRun(WarmUp::describeMessages);
+                HandOver handOver =
+                        new HandOver(inherited.sockets(), lifecycle, new SystemClock(), log);
+                StartContext context = StartContext.ofServer(inherited, handOver);
                 RunningParts parts =
                         new DamagedStart(config, log)
                                 .start(() ->
@@ -178,13 +210,18 @@ final class ServerProcess {
                                                         new SystemClock(),
                                                         log,
                                                         lifecycle,
-                                                        extensions)
+                                                        extensions,
+                                                        context)
                                                 .start());
+                if (takeOver != null) {
+                    takeOver.memberStarted(lifecycle.serving());
+                }
                 WarmUp.threads().newThread(() -> Scheduling.setSlices(log)).start();
                 int code = lifecycle.awaitEnd(parts);
-                if (!lifecycle.isToStartAgain()) {
+                if (handOver.isComplete() || !lifecycle.isToStartAgain()) {
                     return code;
                 }
+                inherited = handOver.forNextStart();
                 log.warn(
                         lifecycle.isForRepair()
                                 ? "starting again, to repair damaged files"

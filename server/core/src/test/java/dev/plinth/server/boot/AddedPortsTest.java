@@ -3,6 +3,7 @@ package dev.plinth.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.harness.LoopbackPorts;
@@ -34,7 +35,8 @@ class AddedPortsTest {
                     ClientPort.open(
                             config,
                             loops,
-                            new BoundPorts(config.listeners(), loops, QuietLog.create()),
+                            new BoundPorts(
+                                    config.listeners(), loops, new SocketTable(QuietLog.create())),
                             InstantSource.system(),
                             new Random(1),
                             QuietLog.create());

@@ -3,6 +3,7 @@ package dev.plinth.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.shared.config.ConfigRules;
@@ -37,7 +38,7 @@ class BoundPortsTest {
                 ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values())
                         .listeners(),
                 loops,
-                QuietLog.create());
+                new SocketTable(QuietLog.create()));
     }
 
     @Test

@@ -136,6 +136,38 @@ public final class ClusterNode implements AutoCloseable {
         return this;
     }
 
+    /**
+     * Starts Plinth with {@code --take-over} and this member's flags, without waiting for it.
+     *
+     * @param javaOption may be empty
+     * @param flags replace those of the same name
+     */
+    public ServerProcess startBeside(String javaOption, String... flags) {
+        List<String> all = new ArrayList<>(List.of(startedWith));
+        all.add("--take-over");
+        all.addAll(List.of(flags));
+        List<String> wrapper = new ArrayList<>(runner);
+        if (!javaOption.isEmpty()) {
+            wrapper.addAll(List.of("env", "PLINTH_SERVER_OPTS=" + javaOption));
+        }
+        return ServerProcess.plinthStartingBy(wrapper, dataDir, all.toArray(String[]::new));
+    }
+
+    /** Makes a process from {@link #startBeside} this member's, and returns it. */
+    public ServerProcess follow(ServerProcess next) {
+        isEtcd = false;
+        process = next;
+        return next;
+    }
+
+    /** Replaces the process with {@code --take-over}, and waits for the end of the old one. */
+    public void takeOver(String... flags) {
+        try (ServerProcess old = process()) {
+            follow(startBeside("", flags)).awaitStartLine("take-over: complete");
+            assertThat(old.awaitExit()).as("%s", old.log()).isZero();
+        }
+    }
+
     private String[] flagsOfEtcd() {
         return Arrays.stream(startedWith)
                 .filter(flag -> !flag.startsWith("--compat-version="))

@@ -34,7 +34,7 @@ public final class ServerProcess implements AutoCloseable {
     private static final Duration START_LIMIT = Duration.ofMinutes(5);
 
     private static final Duration STOP_LIMIT = Duration.ofSeconds(30);
-    private static final String READY = "ready to serve client requests";
+    public static final String READY = "ready to serve client requests";
     private static final String ADVERTISED_PEER = "http://127.0.0.1:23800";
     private static final String ADVERTISED_CLIENT = "http://127.0.0.1:23790";
 

@@ -50,6 +50,18 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
                 });
     }
 
+    /**
+     * Brings the connection closer to its end, like {@link #shutDown}, but does not wait for
+     * endless streams. Call this on the event loop until it returns true. The socket then stays
+     * open until the client or the event loop closes it, because a reset could destroy the last
+     * responses.
+     *
+     * @param isLate whether to stop waiting for the client's confirmation
+     */
+    public boolean drain(boolean isLate) {
+        return connection().drain(isLate);
+    }
+
     /** Closes a connection without telling its handlers, which would send something. Any thread. */
     public static ChannelFuture cut(Channel channel) {
         ChannelHandlerContext first = channel.pipeline().firstContext();

@@ -11,6 +11,7 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.http2.Http2CodecUtil;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Exception;
@@ -19,6 +20,7 @@ import io.netty.util.concurrent.Ticker;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,6 +63,9 @@ final class ServerConnection implements Http2FrameReader.Listener {
     private final StreamTable streams = new StreamTable();
     private final ReceiveWindow window = new ReceiveWindow(ReceiveWindow.CONNECTION_BYTES);
     private State state = State.OPEN;
+
+    /** Whether {@link #drain} ends the connection. */
+    private boolean isDrained;
 
     private final RecentStreams recent = new RecentStreams();
 
@@ -387,8 +392,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
                 out.ping(true, content);
             }
         } else if (content == LAST_PING && state == State.WARNED) {
-            state = State.DRAINING;
-            out.goAway(acceptedStream, NO_ERROR, SHUTDOWN);
+            refuseFurtherStreams();
             closeIfDrained();
         }
     }
@@ -464,8 +468,38 @@ final class ServerConnection implements Http2FrameReader.Listener {
         }
     }
 
+    private void refuseFurtherStreams() {
+        state = State.DRAINING;
+        out.goAway(acceptedStream, NO_ERROR, SHUTDOWN);
+    }
+
+    /** See {@link ConnectionHandler#drain}. */
+    boolean drain(boolean isLate) {
+        if (!isDrained) {
+            isDrained = true;
+            listeners().forEach(StreamListener::draining);
+            shutDown();
+        } else if (state == State.WARNED && isLate) {
+            refuseFurtherStreams();
+            sender.flushSoon();
+        } else if (state == State.DRAINING && listeners().noneMatch(one -> one.isAwaited(isLate))) {
+            sender.run();
+            end();
+            var _ = ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(_ -> endOutput());
+        }
+        return state == State.ENDED;
+    }
+
+    private Stream<StreamListener> listeners() {
+        return streams.all().stream().flatMap(stream -> Stream.ofNullable(stream.listener));
+    }
+
+    private void endOutput() {
+        var _ = channel() instanceof DuplexChannel socket ? socket.shutdownOutput() : ctx.close();
+    }
+
     private void closeIfDrained() {
-        if (state == State.DRAINING && streams.isEmpty()) {
+        if (state == State.DRAINING && streams.isEmpty() && !isDrained) {
             state = State.ENDED;
             out.flush();
             ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);

@@ -24,6 +24,18 @@ public interface StreamListener {
      */
     void closed(boolean hasResponse);
 
+    /** The connection will end soon, and the client will continue on another one. */
+    default void draining() {}
+
+    /**
+     * Whether a connection that drains waits for this stream, because it will end by itself.
+     *
+     * @param isLate whether a quick one would have ended by now
+     */
+    default boolean isAwaited(boolean isLate) {
+        return true;
+    }
+
     /** For a request that is answered without reading its body. */
     static StreamListener discarding(ServerStream stream) {
         return discarding(stream, () -> {});

@@ -67,6 +67,9 @@ public abstract class Call {
         /** {@link Call#isReady} may have become true. */
         default void ready() {}
 
+        /** Its connection will end soon, and the client will continue on another one. */
+        default void draining() {}
+
         /** The call is over, in whichever way. Called once, and last. */
         default void ended() {}
     }

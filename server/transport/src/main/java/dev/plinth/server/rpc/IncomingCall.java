@@ -354,6 +354,27 @@ abstract class IncomingCall extends Call implements StreamListener {
         }
     }
 
+    @Override
+    public final void draining() {
+        try {
+            if (isOpen()) {
+                listener.draining();
+            }
+        } catch (RuntimeException | Error fault) {
+            failed(fault);
+        }
+    }
+
+    @Override
+    public final boolean isAwaited(boolean isLate) {
+        return switch (String.valueOf(method().getBareMethodName())) {
+            case "Watch", "Observe" -> false;
+            // These are quick, unless they wait for another client.
+            case "Lock", "Campaign" -> !isLate;
+            default -> method().getType().clientSendsOneMessage();
+        };
+    }
+
     /** Call this once, when the stream has closed. */
     final void ended(Status status) {
         release();

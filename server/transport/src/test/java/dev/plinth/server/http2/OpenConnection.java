@@ -24,6 +24,7 @@ abstract class OpenConnection {
         final List<String> headers = new ArrayList<>();
         final ByteArrayOutputStream body = new ByteArrayOutputStream();
         final List<String> events = new ArrayList<>();
+        boolean isAwaited = true;
 
         Request(ServerStream stream, RequestHead head) {
             this.stream = stream;
@@ -38,6 +39,11 @@ abstract class OpenConnection {
             if (isLast) {
                 events.add("end");
             }
+        }
+
+        @Override
+        public boolean isAwaited(boolean isLate) {
+            return isAwaited;
         }
 
         @Override

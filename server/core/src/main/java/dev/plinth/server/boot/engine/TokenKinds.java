@@ -17,10 +17,15 @@ import java.nio.file.Path;
 import java.util.function.Supplier;
 
 /** Creates the type of token that {@code --auth-token} asks for. */
-final class TokenKinds {
+public final class TokenKinds {
     private static final long KEY_BYTES_MAX = 1 << 20;
 
     private TokenKinds() {}
+
+    /** Fails if a start would fail because of {@code --auth-token}. */
+    public static void check(String flag, Clock clock, Log log) throws StartException {
+        var _ = make(flag, 0, NoTokens::new, clock, log);
+    }
 
     /**
      * Creates the tokens' issuer.

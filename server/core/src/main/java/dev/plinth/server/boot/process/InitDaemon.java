@@ -31,7 +31,7 @@ public final class InitDaemon {
         log.info("notifying init daemon");
         try {
             if (!socket.isEmpty()) {
-                send(socket, sockets);
+                send(socket, READY, sockets);
             }
             log.info("successfully notified init daemon");
         } catch (IOException e) {
@@ -48,7 +48,23 @@ public final class InitDaemon {
         }
     }
 
-    private static void send(String socket, SocketLoops sockets) throws IOException {
+    /**
+     * Names the process whose end is that of the service.
+     *
+     * @param socket as for {@link #ready}
+     */
+    public static void setMainProcess(String socket, long pid, Log log) {
+        if (socket.isEmpty()) {
+            return;
+        }
+        try (SocketLoops sockets = SocketLoops.open(1)) {
+            send(socket, "MAINPID=" + pid, sockets);
+        } catch (IOException e) {
+            log.error("failed to notify systemd of the main process", "error", e.getMessage());
+        }
+    }
+
+    private static void send(String socket, String text, SocketLoops sockets) throws IOException {
         if (!sockets.isNative()) {
             throw new IOException("datagrams to " + socket + " need the epoll transport");
         }
@@ -64,7 +80,7 @@ public final class InitDaemon {
         Channel channel = connected.channel();
         try {
             var sent =
-                    channel.writeAndFlush(Unpooled.copiedBuffer(READY, StandardCharsets.US_ASCII))
+                    channel.writeAndFlush(Unpooled.copiedBuffer(text, StandardCharsets.US_ASCII))
                             .awaitUninterruptibly();
             require(sent.isSuccess(), sent.cause());
         } finally {

@@ -465,6 +465,19 @@ final class WatchHandler implements Call.Handler {
             outbox.wake();
         }
 
+        /**
+         * A client resumes a watch after the last revision that it has heard of. For keys that
+         * rarely change, that may be compacted, and the client would have to list them again.
+         */
+        @Override
+        public void draining() {
+            watchers.forEach((watchId, watcher) -> {
+                if (watcher.wantsProgress && !watcher.delivery.hasEnded) {
+                    stream.requestProgress(watchId);
+                }
+            });
+        }
+
         private void stopTimer() {
             Future<?> timer = progressTimer;
             if (timer != null) {

@@ -150,6 +150,11 @@ public final class ChargedCall implements Call.Listener {
     }
 
     @Override
+    public void draining() {
+        inner.draining();
+    }
+
+    @Override
     public void ended() {
         long bytes = heldBytes;
         heldBytes = 0;

@@ -61,6 +61,11 @@ final class Http1Response implements HttpResponder {
         return keepsAlive;
     }
 
+    /** No request may follow. The client learns of it, unless the response has begun. */
+    void endKeepAlive() {
+        keepsAlive = false;
+    }
+
     /** Closing immediately would lose data that the client has not received yet. */
     void closeWhenSent() {
         lastWrite.addListener(ChannelFutureListener.CLOSE);

@@ -31,6 +31,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -81,6 +82,14 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     /** The messages that wait come from about one read, and keep its buffer or its text. */
     private static final int READ_BYTES = 16 << 10;
 
+    /** A client that has been silent for this long is unlikely to have a request on its way. */
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** The calls that last until the client or another one does something. */
+    private static final Pattern ENDLESS =
+            Pattern.compile(
+                    "/v3\\w*/(watch|lease/keepalive|lock/lock|election/(campaign|observe))\\b");
+
     private final Dispatcher dispatcher;
     private final Consumer<Object> decoded;
 
@@ -105,6 +114,11 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
 
     /** True once the member stops. */
     private boolean isLastRequest;
+
+    /** The URI of the request in progress, and when the last one began. */
+    private String uri = "";
+
+    private long requestNanos;
 
     private @Nullable ChannelHandlerContext context;
 
@@ -133,7 +147,30 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
         context = ctx;
+        requestNanos = ctx.executor().ticker().nanoTime();
         ctx.read();
+    }
+
+    static boolean mayBeEndless(String uri) {
+        return ENDLESS.matcher(uri).lookingAt();
+    }
+
+    @Override
+    public boolean drain(boolean isLate) {
+        ChannelHandlerContext ctx = Objects.requireNonNull(context);
+        isLastRequest = true;
+        Http1Response current = openResponse;
+        if (current == null) {
+            if (isLate || ctx.executor().ticker().nanoTime() - requestNanos > IDLE_NANOS) {
+                closeAfterResponse();
+            }
+        } else if (isLate && mayBeEndless(uri)) {
+            isClosing = true;
+            close(ctx);
+        } else {
+            current.endKeepAlive();
+        }
+        return isClosing;
     }
 
     @Override
@@ -316,6 +353,8 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
 
     private void begin(ChannelHandlerContext ctx, HttpRequest request) {
         request.setUri(withoutHost(request.uri()));
+        uri = request.uri();
+        requestNanos = ctx.executor().ticker().nanoTime();
         Predicate<HttpRequest> isMisdirected = ctx.channel().attr(IS_MISDIRECTED).get();
         HttpResponseStatus refusal =
                 isMisdirected != null && isMisdirected.test(request)
@@ -323,6 +362,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
                         : refusal(request);
         boolean keepsAlive =
                 refusal == null
+                        && !isLastRequest
                         && HttpUtil.isKeepAlive(request)
                         && !BareLineFeeds.wereUsed(ctx.channel());
         Http1Response next =
@@ -428,6 +468,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         }
         exchange = null;
         openResponse = null;
+        uri = "";
         if (!current.keepsAlive() || isLastRequest) {
 
             isClosing = true;

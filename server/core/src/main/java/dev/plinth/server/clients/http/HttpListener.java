@@ -10,10 +10,14 @@ import dev.plinth.server.shared.sockets.ListeningSocket;
 import dev.plinth.server.shared.tls.ServerTls;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelPipeline;
+import io.netty.channel.group.ChannelGroup;
+import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.SslHandler;
+import io.netty.util.concurrent.GlobalEventExecutor;
 import java.io.IOException;
 import java.net.SocketAddress;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class HttpListener implements AutoCloseable {
     private final Channel channel;
+
+    private final ChannelGroup accepted = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
 
     private HttpListener(Channel channel) {
         this.channel = channel;
@@ -65,13 +71,18 @@ public final class HttpListener implements AutoCloseable {
         if (connections != null) {
             connections.count(socket.channel());
         }
-        socket.accept(connection ->
-                Routing.begin(
-                        connection,
-                        tls,
-                        router,
-                        chosen -> serve(connection.pipeline(), chosen.http())));
-        return new HttpListener(socket.channel());
+        HttpListener listener = new HttpListener(socket.channel());
+        socket.accept(connection -> {
+            listener.accepted.add(connection);
+            Routing.begin(
+                    connection, tls, router, chosen -> serve(connection.pipeline(), chosen.http()));
+        });
+        return listener;
+    }
+
+    /** The open connections. Closing the listener leaves them open. */
+    public List<Channel> connections() {
+        return List.copyOf(accepted);
     }
 
     public SocketAddress address() {

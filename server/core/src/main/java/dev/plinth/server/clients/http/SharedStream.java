@@ -53,6 +53,7 @@ final class SharedStream implements HttpResponder, StreamListener {
     private Exchange exchange = IgnoredBody.INSTANCE;
     private @Nullable Future<?> bodyDeadline;
     private boolean isHead;
+    private boolean mayBeEndless;
 
     /** The length of the body according to the headers; -1 if they do not tell. */
     private long declaredBytes;
@@ -120,6 +121,7 @@ final class SharedStream implements HttpResponder, StreamListener {
 
     private void dispatch(HttpRequest request, HttpConnection.Dispatcher dispatcher) {
         isHead = request.method().equals(HttpMethod.HEAD);
+        mayBeEndless = HttpConnection.mayBeEndless(request.uri());
         declaredBytes = HttpUtil.getContentLength(request, -1L);
         if (!HttpConnection.isReadable(request.uri())) {
             HttpConnection.refuseMalformed(this);
@@ -228,6 +230,11 @@ final class SharedStream implements HttpResponder, StreamListener {
     public void ready() {
         exchange.writable();
         drain();
+    }
+
+    @Override
+    public boolean isAwaited(boolean isLate) {
+        return !(isLate && mayBeEndless);
     }
 
     @Override

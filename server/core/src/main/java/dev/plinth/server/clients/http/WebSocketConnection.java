@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.http;
 
+import dev.plinth.server.clients.listener.PlainHttp;
 import dev.plinth.server.http2.ConnectionMeter;
 import dev.plinth.server.shared.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
@@ -33,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It reads one frame at a time. All state belongs to the event loop.
  */
-final class WebSocketConnection extends ChannelInboundHandlerAdapter implements HttpResponder {
+final class WebSocketConnection extends ChannelInboundHandlerAdapter
+        implements HttpResponder, PlainHttp.Connection {
     /** The first byte of a text message's only frame. */
     private static final int WHOLE_TEXT = 0x81;
 
@@ -127,6 +129,20 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter implements 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
         context = ctx;
+    }
+
+    @Override
+    public void closeAfterResponse() {
+        // Most of these calls are streams, which have no last response.
+        cutOff();
+    }
+
+    @Override
+    public boolean drain(boolean isLate) {
+        if (isLate) {
+            cutOff();
+        }
+        return isOver;
     }
 
     private ChannelHandlerContext context() {

@@ -159,6 +159,11 @@ public final class ClientListener implements AutoCloseable {
         return ((InetSocketAddress) socket.localAddress()).getPort();
     }
 
+    /** The open connections. */
+    public List<Channel> connections() {
+        return List.copyOf(connections);
+    }
+
     /** Accepts no more connections and calls. The current calls go on. */
     public void acceptNoMore() {
         closeSocket();

@@ -9,6 +9,14 @@ public interface PlainHttp {
     interface Connection {
         /** Closes it after the request in progress, or now if there is none. On its event loop. */
         void closeAfterResponse();
+
+        /**
+         * Brings it closer to its end, as {@link ConnectionDrain} describes. On its event loop.
+         *
+         * @param isLate whether a quick request would have come and ended by now
+         * @return whether it has ended
+         */
+        boolean drain(boolean isLate);
     }
 
     /**

@@ -4,6 +4,7 @@ import dev.plinth.server.shared.sockets.ListeningSocket;
 import dev.plinth.walio.io.OptionalCall;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
@@ -23,6 +24,7 @@ import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.util.concurrent.DefaultThreadFactory;
+import io.netty.util.concurrent.EventExecutor;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
@@ -78,7 +80,7 @@ public record SocketLoops(
     public static SocketLoops open(int loops, boolean sharesPorts, UnaryOperator<Runnable> around) {
         ThreadFactory named = new DefaultThreadFactory("socket");
         ThreadFactory threads = work -> named.newThread(around.apply(work));
-        boolean epoll = Epoll.isAvailable() && OptionalCall.TIMERFD_CREATE.isAllowed();
+        boolean epoll = hasEpoll();
         IoHandlerFactory handlers = epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
         EventLoopGroup group = new BalancedLoops(loops, threads, handlers);
         return new SocketLoops(
@@ -100,15 +102,50 @@ public record SocketLoops(
             bootstrap.option(ChannelOption.SO_BACKLOG, BACKLOG);
         }
         if (address instanceof InetSocketAddress) {
-            bootstrap
-                    .childOption(ChannelOption.TCP_NODELAY, true)
-                    .childOption(ChannelOption.SO_KEEPALIVE, true);
-            if (isNative()) {
-                bootstrap.childOption(EpollChannelOption.TCP_NOTSENT_LOWAT, UNSENT_BYTES_MAX);
-            }
+            setTcpOptions(bootstrap, /* isForPeers= */ false);
         }
         listeningOptions(address).forEach(bootstrap::option);
         return ListeningSocket.bind(bootstrap, address);
+    }
+
+    private void setTcpOptions(ServerBootstrap bootstrap, boolean isForPeers) {
+        bootstrap
+                .childOption(ChannelOption.TCP_NODELAY, true)
+                .childOption(ChannelOption.SO_KEEPALIVE, true);
+        if (isNative() && !isForPeers) {
+            bootstrap.childOption(EpollChannelOption.TCP_NOTSENT_LOWAT, UNSENT_BYTES_MAX);
+        }
+    }
+
+    /** Whether loops will use epoll. Only then can they {@link #adopt} a socket. */
+    public static boolean hasEpoll() {
+        return Epoll.isAvailable() && OptionalCall.TIMERFD_CREATE.isAllowed();
+    }
+
+    /** Takes over the descriptor of a listening socket, and accepts no connections yet. */
+    public ListeningSocket adopt(int descriptor, boolean isUnix, boolean isForPeers)
+            throws IOException {
+        ChannelFactory<ServerChannel> channel =
+                () ->
+                        isUnix
+                                ? new EpollServerDomainSocketChannel(descriptor)
+                                : new EpollServerSocketChannel(descriptor);
+        ServerBootstrap bootstrap =
+                new ServerBootstrap()
+                        .group(isForPeers ? peerLoop() : group)
+                        .channelFactory(channel);
+        if (!isUnix) {
+            setTcpOptions(bootstrap, isForPeers);
+            bootstrap.option(EpollChannelOption.SO_REUSEPORT, sharesPorts);
+        }
+        return ListeningSocket.adopt(bootstrap);
+    }
+
+    /** Waits until the loops have set up the connections that were accepted so far. */
+    public void awaitAccepted() {
+        for (EventExecutor loop : group) {
+            loop.submit(() -> {}).awaitUninterruptibly();
+        }
     }
 
     public Map<ChannelOption<Boolean>, Boolean> listeningOptions(SocketAddress address) {

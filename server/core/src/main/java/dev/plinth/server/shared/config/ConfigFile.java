@@ -46,6 +46,7 @@ public final class ConfigFile {
                     "client-crl-file",
                     "peer-crl-file",
                     "config-file",
+                    "take-over",
                     "version");
 
     /** These have a special error message. */

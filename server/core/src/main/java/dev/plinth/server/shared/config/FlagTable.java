@@ -439,6 +439,11 @@ public final class FlagTable {
                 "",
                 "If authentication is off, switch it on before serving clients, with this password for root.");
         bool(
+                "take-over",
+                "false",
+                "Replace the process that runs on the data directory, while it serves. Also works"
+                        + " with --config-file.");
+        bool(
                 "strict-storage",
                 "false",
                 "Do not start on storage that can lose acknowledged writes.");

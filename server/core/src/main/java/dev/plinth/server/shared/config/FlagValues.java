@@ -181,6 +181,10 @@ public final class FlagValues {
         return text.isEmpty() ? List.of() : List.of(text.split(",", -1));
     }
 
+    public boolean asksToTakeOver() {
+        return bool("take-over");
+    }
+
     public boolean asksForVersion() {
         return bool("version");
     }

@@ -46,6 +46,11 @@ public record ServerConfig(
         return with(initial, token, cluster.forceNewCluster());
     }
 
+    /** Returns these settings for a member that listens nowhere. */
+    public ServerConfig withoutListeners() {
+        return with(Listeners.NONE, cluster.initial(), cluster.token(), cluster.forceNewCluster());
+    }
+
     /** Returns these settings for a start that makes this member the only one. */
     public ServerConfig withForcedCluster() {
         return with(cluster.initial(), cluster.token(), true);
@@ -65,7 +70,7 @@ public record ServerConfig(
     public ServerConfig forKeyspace(Identity place, long quotaBytes, boolean isForced) {
         return new ServerConfig(
                 place,
-                new Listeners(List.of(), List.of(), List.of(), List.of(), false, false),
+                Listeners.NONE,
                 new Cluster(
                         cluster.advertisePeer(),
                         List.of(),
@@ -95,9 +100,14 @@ public record ServerConfig(
     }
 
     private ServerConfig with(InitialCluster initial, String token, boolean forceNewCluster) {
+        return with(listeners, initial, token, forceNewCluster);
+    }
+
+    private ServerConfig with(
+            Listeners urls, InitialCluster initial, String token, boolean forceNewCluster) {
         return new ServerConfig(
                 identity,
-                listeners,
+                urls,
                 new Cluster(
                         cluster.advertisePeer(),
                         cluster.advertiseClient(),
@@ -163,7 +173,10 @@ public record ServerConfig(
             List<ListenUrl> peer,
             List<ListenUrl> metrics,
             boolean reusePort,
-            boolean reuseAddress) {}
+            boolean reuseAddress) {
+        static final Listeners NONE =
+                new Listeners(List.of(), List.of(), List.of(), List.of(), false, false);
+    }
 
     /**
      * The cluster's members.

@@ -1,6 +1,8 @@
 package dev.plinth.server.shared.observe;
 
 import java.text.MessageFormat;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -51,6 +53,13 @@ public final class Log implements System.Logger {
         this.sink = sink;
         this.name = name;
         this.shownName = shownName(name);
+    }
+
+    /** A log that writes nowhere. */
+    public static Log silent() {
+        LogSink.Settings nowhere =
+                new LogSink.Settings(LogLevel.FATAL, LogSink.Format.JSON, List.of());
+        return new Log(new LogSink(InstantSource.system(), ZoneOffset.UTC, nowhere), "");
     }
 
     /** The name that appears in lines; null for none. */

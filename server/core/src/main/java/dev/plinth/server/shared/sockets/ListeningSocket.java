@@ -3,12 +3,18 @@ package dev.plinth.server.shared.sockets;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.ChannelOutboundHandlerAdapter;
+import io.netty.channel.ChannelPromise;
+import io.netty.channel.unix.UnixChannel;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 
 /**
  * A bound socket that accepts connections only when it is told to. Until then, the kernel completes
@@ -44,20 +50,32 @@ public final class ListeningSocket implements AutoCloseable {
      */
     public static ListeningSocket bind(ServerBootstrap bootstrap, SocketAddress address)
             throws IOException {
+        return open(bootstrap, ready -> ready.bind(address));
+    }
+
+    /**
+     * The same for a socket that listens already.
+     *
+     * @param bootstrap its channel factory returns that socket
+     */
+    public static ListeningSocket adopt(ServerBootstrap bootstrap) throws IOException {
+        return open(bootstrap, ServerBootstrap::register);
+    }
+
+    private static ListeningSocket open(
+            ServerBootstrap bootstrap, Function<ServerBootstrap, ChannelFuture> opening)
+            throws IOException {
         AtomicReference<Setup> setup = new AtomicReference<>(Setup.CLOSE);
-        ChannelFuture bound =
-                bootstrap
-                        .option(ChannelOption.AUTO_READ, false)
-                        .childHandler(
-                                new ChannelInitializer<Channel>() {
-                                    @Override
-                                    protected void initChannel(Channel connection)
-                                            throws IOException {
-                                        Objects.requireNonNull(setup.get()).begin(connection);
-                                    }
-                                })
-                        .bind(address)
-                        .awaitUninterruptibly();
+        bootstrap
+                .option(ChannelOption.AUTO_READ, false)
+                .childHandler(
+                        new ChannelInitializer<Channel>() {
+                            @Override
+                            protected void initChannel(Channel connection) throws IOException {
+                                Objects.requireNonNull(setup.get()).begin(connection);
+                            }
+                        });
+        ChannelFuture bound = opening.apply(bootstrap).awaitUninterruptibly();
         if (!bound.isSuccess()) {
             throw new IOException(String.valueOf(bound.cause().getMessage()), bound.cause());
         }
@@ -73,6 +91,32 @@ public final class ListeningSocket implements AutoCloseable {
     /** Leaves further connections in the kernel's queue, until the next {@link #accept}. */
     public void pause() {
         channel.config().setAutoRead(false);
+    }
+
+    /** The socket's file descriptor; empty unless it uses the native transport. */
+    public OptionalInt descriptor() {
+        return channel instanceof UnixChannel unix
+                ? OptionalInt.of(unix.fd().intValue())
+                : OptionalInt.empty();
+    }
+
+    /**
+     * Accepts no more, and leaves the {@link #descriptor} to the caller. From now on, closing this
+     * or its channel does nothing. Netty would also remove the file of a Unix socket.
+     */
+    public void detach() {
+        channel.pipeline()
+                .addFirst(
+                        new ChannelOutboundHandlerAdapter() {
+                            @Override
+                            public void read(ChannelHandlerContext ctx) {}
+
+                            @Override
+                            public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
+                                promise.setSuccess();
+                            }
+                        });
+        channel.deregister().awaitUninterruptibly();
     }
 
     public Channel channel() {

@@ -1,0 +1,44 @@
+package dev.plinth.server.boot;
+
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.boot.takeover.HandOver;
+import dev.plinth.server.boot.takeover.Inheritance;
+import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.storage.EngineOptions;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.LinuxDisk;
+import java.util.function.BiConsumer;
+
+/**
+ * What a start depends on besides the flags.
+ *
+ * @param onStarted runs last in a start that succeeds
+ * @param onFilesClosed runs when the member has stopped, before its last connections are closed
+ */
+record StartContext(
+        Disk disk,
+        EngineOptions options,
+        Inheritance inheritance,
+        BiConsumer<OpenedMember, SocketLoops> onStarted,
+        Runnable onFilesClosed) {
+
+    static StartContext ofServer(Inheritance inheritance, HandOver handOver) {
+        return new StartContext(
+                new LinuxDisk(),
+                EngineOptions.SERVER,
+                inheritance,
+                handOver::memberStarted,
+                handOver::filesClosed);
+    }
+
+    /** No other process can take over from a member inside another program. */
+    static StartContext ofEmbedded(Log log) {
+        return new StartContext(
+                new LinuxDisk(),
+                EngineOptions.SERVER,
+                Inheritance.none(log),
+                (_, _) -> {},
+                () -> {});
+    }
+}

@@ -1,0 +1,309 @@
+package dev.plinth.server.boot.takeover;
+
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.boot.process.Lifecycle;
+import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.shared.config.Build;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.sockets.ListeningSocket;
+import dev.plinth.walio.WriteAheadLog;
+import dev.plinth.walio.WritePath;
+import dev.plinth.walio.io.Clock;
+import java.io.EOFException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The old process's side of a take-over, for one start of its member. It listens for the new
+ * process, and stops the member when that asks for it. The process stays until the new member has
+ * started, so that it can continue if that fails.
+ */
+public final class HandOver {
+    private static final Duration INDEX_LIMIT = Duration.ofMinutes(1);
+    private static final Duration SNAPSHOT_LIMIT = Duration.ofSeconds(2);
+
+    /** How long a failed process may take to end. */
+    private static final Duration END_LIMIT = Duration.ofSeconds(30);
+
+    /**
+     * The end of a process takes a core for a while, which the first calls of the new one need. And
+     * slow clients can read their last responses meanwhile.
+     */
+    private static final long LINGER_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    /** Its term and its index. */
+    private static final Pattern SNAPSHOT_NAME =
+            Pattern.compile("\\p{XDigit}{16}-(\\p{XDigit}{16})\\.snap");
+
+    private record Successor(Link link, long pid, OpenedMember member) {}
+
+    private final SocketTable sockets;
+    private final Lifecycle lifecycle;
+    private final Clock clock;
+    private final Log log;
+
+    /** Does all that may block, one connection after the other. Its thread ends when it is idle. */
+    private final ThreadPoolExecutor worker =
+            new ThreadPoolExecutor(
+                    0,
+                    1,
+                    1,
+                    TimeUnit.SECONDS,
+                    new LinkedBlockingQueue<>(),
+                    Thread.ofPlatform().daemon().name("hand-over").factory());
+
+    // Guarded by this.
+    private boolean isStopping;
+    private final Set<Link> links = new HashSet<>();
+
+    private volatile @Nullable ListeningSocket listener;
+    private volatile @Nullable Successor successor;
+    private volatile boolean isComplete;
+    private volatile @Nullable Inheritance leftOver;
+
+    public HandOver(SocketTable sockets, Lifecycle lifecycle, Clock clock, Log log) {
+        this.sockets = sockets;
+        this.lifecycle = lifecycle;
+        this.clock = clock;
+        this.log = log;
+    }
+
+    /** Offers the member to other processes. Call this last in its start. Returns at once. */
+    public void memberStarted(OpenedMember member, SocketLoops loops) {
+        worker.execute(() -> listen(member, loops));
+        member.parts().onClose("hand-over", this::stopListening);
+    }
+
+    private void listen(OpenedMember member, SocketLoops loops) {
+        try {
+            listener =
+                    LinkListener.open(
+                            member.around().dir().root(), loops, link -> accepted(link, member));
+        } catch (IOException e) {
+            log.warn(
+                    "cannot listen for a take-over; one would stop this member with SIGTERM",
+                    "error",
+                    e.getMessage());
+        }
+    }
+
+    private synchronized void accepted(Link link, OpenedMember member) {
+        if (isStopping) {
+            link.close();
+        } else {
+            links.add(link);
+            worker.execute(() -> serve(link, member));
+        }
+    }
+
+    private synchronized boolean isStopping() {
+        return isStopping;
+    }
+
+    private void stopListening() {
+        synchronized (this) {
+            isStopping = true;
+            links.forEach(Link::close);
+        }
+        worker.close();
+        ListeningSocket open = listener;
+        if (open != null) {
+            open.close();
+        }
+    }
+
+    private void serve(Link link, OpenedMember member) {
+        try {
+            converse(link, member);
+        } catch (EOFException _) {
+            // The new process only wanted to check something, or has ended.
+        } catch (IOException e) {
+            log.warn("hand-over: abandoned", "error", e.getMessage());
+        } finally {
+            synchronized (this) {
+                if (links.remove(link)) {
+                    link.close();
+                }
+            }
+        }
+    }
+
+    private void converse(Link link, OpenedMember member) throws IOException {
+        Message hello = link.receive();
+        hello.require(Link.HELLO);
+        if (!List.of(hello.text("versions").split(",", -1)).contains(Link.VERSION)) {
+            String reason =
+                    "Plinth "
+                            + Build.OWN.version()
+                            + " only knows version "
+                            + Link.VERSION
+                            + " of the take-over; restart it instead";
+            link.send(Message.of(Link.REFUSED, "reason", reason));
+            return;
+        }
+        List<ListeningSocket> offered = introduce(link, member);
+        link.receive().require(Link.PREPARE);
+        log.info("hand-over: preparing", "new-pid", link.peer().pid());
+        shortenNextStart(member);
+        link.send(Message.of(Link.PREPARED));
+        List<ListeningSocket> wanted = awaitSwitch(link, offered);
+        if (becomesSuccessor(link, member)) {
+            log.info("hand-over: stopping", "new-pid", link.peer().pid());
+            sockets.keep(wanted);
+            lifecycle.startAgain(/* isRepair= */ false);
+        }
+    }
+
+    private synchronized boolean becomesSuccessor(Link link, OpenedMember member) {
+        if (isStopping) {
+            return false;
+        }
+        isStopping = true;
+        links.remove(link);
+        successor = new Successor(link, link.peer().pid(), member);
+        return true;
+    }
+
+    /** Returns the sockets that it has sent, in their order. */
+    private List<ListeningSocket> introduce(Link link, OpenedMember member) throws IOException {
+        Map<ListeningSocket, SharedSocket> offered = sockets.all();
+        for (SharedSocket socket : offered.values()) {
+            link.send(Message.offering(socket));
+        }
+        link.send(
+                Message.of(
+                        Link.MEMBER,
+                        "version",
+                        Link.VERSION,
+                        "release",
+                        Build.OWN.version(),
+                        "wal",
+                        Link.identity(member.around().dir().wal())));
+        link.receive().require(Link.DESCRIPTORS);
+        for (Map.Entry<ListeningSocket, SharedSocket> each : offered.entrySet()) {
+            link.sendDescriptor(each.getValue().descriptor());
+            if (!each.getKey().channel().isOpen()) {
+                // Its descriptor may have belonged to another file already.
+                throw new IOException("the port of a keyspace has just closed");
+            }
+        }
+        return List.copyOf(offered.keySet());
+    }
+
+    /** Returns the sockets that the new process has not dropped. */
+    private static List<ListeningSocket> awaitSwitch(Link link, List<ListeningSocket> offered)
+            throws IOException {
+        List<ListeningSocket> wanted = new ArrayList<>(offered);
+        Message next = link.receive();
+        for (; next.is(Link.DROP); next = link.receive()) {
+            long number = next.number("number");
+            if (number < 0 || number >= offered.size()) {
+                throw new IOException("there is no socket number " + number);
+            }
+            wanted.remove(offered.get((int) number));
+        }
+        next.require(Link.SWITCH);
+        return wanted;
+    }
+
+    /** Does now what the stop and the next start would do while clients wait. */
+    private void shortenNextStart(OpenedMember member) {
+        // This ends with a checkpoint. The snapshot needs one too, but writes wait for that.
+        if (member.backend().get().indexSupport().isAvailable()) {
+            var saved = member.store().compactor().saveIndexSoon().toCompletableFuture();
+            await(saved::isDone, INDEX_LIMIT, member);
+        }
+        long index = member.backend().get().durableConsistentIndex();
+        if (member.backend().get().damage() == null) {
+            member.consensus().shrink(/* freesFiles= */ true);
+            await(() -> hasSnapshot(member, index), SNAPSHOT_LIMIT, member);
+        }
+    }
+
+    private static boolean hasSnapshot(OpenedMember member, long index) {
+        try {
+            return member.around().disk().list(member.around().dir().snap()).stream()
+                    .map(SNAPSHOT_NAME::matcher)
+                    .anyMatch(name ->
+                            name.matches() && Long.parseUnsignedLong(name.group(1), 16) >= index);
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /** The hand-over also works without what this waits for. */
+    private void await(BooleanSupplier isDone, Duration limit, OpenedMember member) {
+        boolean _ =
+                Polling.until(
+                        () ->
+                                isDone.getAsBoolean()
+                                        || isStopping()
+                                        || member.backend().get().damage() != null,
+                        limit,
+                        clock);
+    }
+
+    /**
+     * Call this when the member has stopped and its files are closed. If that was for a hand-over,
+     * this waits until the new process has started or failed.
+     */
+    public void filesClosed() {
+        Successor next = successor;
+        if (next == null) {
+            return;
+        }
+        List<SharedSocket> kept = sockets.takeKept();
+
+        try (Link link = next.link()) {
+            link.send(Message.releasing(measuredPath(next.member())));
+            link.receive().require(Link.STARTED);
+        } catch (IOException e) {
+            log.warn(
+                    "hand-over: the new process has failed; this one continues",
+                    "new-pid",
+                    next.pid(),
+                    "error",
+                    e.getMessage());
+            boolean _ = new OtherProcess(next.pid()).awaitEnd(END_LIMIT, clock);
+
+            leftOver = Inheritance.of(kept, null, log);
+            return;
+        }
+        isComplete = true;
+        kept.forEach(SharedSocket::close);
+        log.info("hand-over: complete", "new-pid", next.pid());
+        LockSupport.parkNanos(LINGER_NANOS);
+    }
+
+    /** A write path that a flag has set must not outlast that flag. */
+    private static @Nullable WritePath measuredPath(OpenedMember member) {
+        ServerConfig.Storage flags = member.around().config().storage();
+        WriteAheadLog wal = member.wal();
+        boolean isMeasured = flags.walWritePath().equals("auto") && !flags.isUnsafeNoSync();
+        return wal != null && isMeasured ? wal.writePath().path() : null;
+    }
+
+    /** Whether another process has the member now, so that this one must end. */
+    public boolean isComplete() {
+        return isComplete;
+    }
+
+    /** What the next member of this process starts with. */
+    public Inheritance forNextStart() {
+        Inheritance left = leftOver;
+        return left == null ? Inheritance.none(log) : left;
+    }
+}

@@ -1,0 +1,235 @@
+package dev.plinth.server.boot.takeover;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.walio.io.FileStatus;
+import dev.plinth.walio.io.LinuxDisk;
+import io.netty.bootstrap.Bootstrap;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.epoll.EpollDomainSocketChannel;
+import io.netty.channel.unix.DomainSocketAddress;
+import io.netty.channel.unix.DomainSocketReadMode;
+import io.netty.channel.unix.FileDescriptor;
+import io.netty.channel.unix.PeerCredentials;
+import io.netty.handler.codec.LineBasedFrameDecoder;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The connection between the old and the new process. Each {@link Message} is a line. Later
+ * releases must take over from this one, so the socket's name and these messages keep their
+ * meaning:
+ *
+ * <pre>
+ *  new                      old
+ *  hello versions=1,…  →
+ *                      ←    socket host= port= keyspace=   for each listening socket
+ *                      ←    member version= release= wal=  or: refused reason=
+ *  descriptors         →
+ *                      ←    one byte with SCM_RIGHTS for each socket, in their order
+ *  prepare             →    saves the index, and takes a snapshot, while it serves
+ *                      ←    prepared
+ *  drop number=        →    for each socket that the new process will not use
+ *  switch              →    finishes its calls, and closes its files
+ *                      ←    released, perhaps with write-path=
+ *  started             →    ends
+ * </pre>
+ *
+ * <p>If the connection ends before {@code switch}, nothing has changed. If it ends after that and
+ * before {@code started}, the old process starts its member again. Both ignore unknown fields.
+ *
+ * <p>The calls block, and throw {@link EOFException} once the connection has ended. One thread at a
+ * time, but any may close it.
+ */
+final class Link implements AutoCloseable {
+    static final String VERSION = "1";
+
+    static final String HELLO = "hello";
+    static final String SOCKET = "socket";
+    static final String MEMBER = "member";
+    static final String REFUSED = "refused";
+    static final String DESCRIPTORS = "descriptors";
+    static final String PREPARE = "prepare";
+    static final String PREPARED = "prepared";
+    static final String DROP = "drop";
+    static final String SWITCH = "switch";
+    static final String RELEASED = "released";
+    static final String STARTED = "started";
+
+    private static final int LINE_BYTES_MAX = 16 << 10;
+    private static final Object END = new Object();
+
+    private final EpollDomainSocketChannel channel;
+    private final PeerCredentials peer;
+    private final Runnable afterClose;
+
+    /** Lines, descriptors, and at last {@link #END}. */
+    private final BlockingQueue<Object> received = new LinkedBlockingQueue<>();
+
+    private Duration limit = Polling.FOR_EVER;
+
+    private Link(EpollDomainSocketChannel channel, Runnable afterClose) throws IOException {
+        this.channel = channel;
+        this.peer = channel.peerCredentials();
+        this.afterClose = afterClose;
+        channel.pipeline().addLast(new LineBasedFrameDecoder(LINE_BYTES_MAX), new Receiver());
+        var _ = channel.closeFuture().addListener(_ -> received.add(END));
+    }
+
+    static Link accepted(EpollDomainSocketChannel channel) throws IOException {
+        return new Link(channel, () -> {});
+    }
+
+    /** Connects to the member of a data directory. Returns null if none listens. */
+    static @Nullable Link connect(Path dataDir) throws IOException {
+        if (!SocketLoops.hasEpoll()) {
+            return null;
+        }
+        DomainSocketAddress address = addressFor(dataDir);
+        SocketLoops loops = SocketLoops.open(1);
+        ChannelFuture connected =
+                new Bootstrap()
+                        .group(loops.group())
+                        .channel(EpollDomainSocketChannel.class)
+                        .handler(new ChannelInboundHandlerAdapter())
+                        .connect(address)
+                        .awaitUninterruptibly();
+        try {
+            if (connected.isSuccess()) {
+                return new Link((EpollDomainSocketChannel) connected.channel(), loops::close);
+            }
+        } catch (IOException _) {
+            // The other side has closed the connection already.
+        }
+        loops.close();
+        return null;
+    }
+
+    /**
+     * The address is in the abstract namespace. A socket file in the directory would break programs
+     * that copy it, and its path could be too long.
+     */
+    static DomainSocketAddress addressFor(Path dataDir) throws IOException {
+        return new DomainSocketAddress("\0plinth/take-over/" + identity(dataDir));
+    }
+
+    /** The same for all paths of a directory, also in another mount namespace. */
+    static String identity(Path directory) throws IOException {
+        FileStatus status = new LinuxDisk().status(directory);
+        return String.join(
+                ":",
+                Integer.toString(status.deviceMajor()),
+                Integer.toString(status.deviceMinor()),
+                Long.toUnsignedString(status.inode()));
+    }
+
+    static int ownerOf(Path path) throws IOException {
+        return (Integer) Files.getAttribute(path, "unix:uid");
+    }
+
+    /** As the kernel reports it. The ID of a process in another PID namespace is 0. */
+    PeerCredentials peer() {
+        return peer;
+    }
+
+    /** Sets how long each later call waits for the other process. */
+    void limitWaits(Duration newLimit) {
+        limit = newLimit;
+    }
+
+    void send(Message message) throws IOException {
+        write(Unpooled.copiedBuffer(message.encode() + "\n", UTF_8));
+    }
+
+    /** Sends a copy of a descriptor. */
+    void sendDescriptor(int descriptor) throws IOException {
+        write(new FileDescriptor(descriptor));
+    }
+
+    private void write(Object item) throws IOException {
+        ChannelFuture written = channel.writeAndFlush(item);
+        if (!written.awaitUninterruptibly(limit.toNanos(), TimeUnit.NANOSECONDS)) {
+            throw silent();
+        }
+        if (!written.isSuccess()) {
+            throw ended();
+        }
+    }
+
+    Message receive() throws IOException {
+        return Message.decode(next(String.class));
+    }
+
+    /** Asks for the descriptors of so many sockets. The receiver must close them. */
+    void receiveDescriptors(int count, IntConsumer receiver) throws IOException {
+        // Netty reads either bytes or descriptors, so the other side must wait for each change.
+        channel.config().setReadMode(DomainSocketReadMode.FILE_DESCRIPTORS);
+        send(Message.of(DESCRIPTORS));
+        for (int i = 0; i < count; i++) {
+            receiver.accept(next(FileDescriptor.class).intValue());
+        }
+        channel.config().setReadMode(DomainSocketReadMode.BYTES);
+    }
+
+    private <T> T next(Class<T> kind) throws IOException {
+        Object item;
+        try {
+            item = received.poll(limit.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("interrupted");
+        }
+        if (item == null) {
+            throw silent();
+        }
+        if (!kind.isInstance(item)) {
+            received.add(END);
+            throw ended();
+        }
+        return kind.cast(item);
+    }
+
+    private static IOException silent() {
+        return new IOException("the other process does not respond");
+    }
+
+    private static EOFException ended() {
+        return new EOFException("the other process has closed the connection");
+    }
+
+    /** Also ends the call that waits. */
+    @Override
+    public void close() {
+        if (channel.isOpen()) {
+            var _ = channel.close();
+        }
+        afterClose.run();
+    }
+
+    private final class Receiver extends SimpleChannelInboundHandler<Object> {
+        @Override
+        protected void channelRead0(ChannelHandlerContext ctx, Object item) {
+            received.add(item instanceof ByteBuf line ? line.toString(UTF_8) : item);
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            var _ = ctx.close();
+        }
+    }
+}

@@ -1,0 +1,49 @@
+package dev.plinth.server.boot.takeover;
+
+import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.shared.sockets.ListeningSocket;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.epoll.EpollDomainSocketChannel;
+import io.netty.channel.epoll.EpollServerDomainSocketChannel;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.function.Consumer;
+
+/** Accepts the connections of those processes that may take over a member. */
+final class LinkListener {
+    private LinkListener() {}
+
+    /**
+     * Begins to listen, until the result is closed.
+     *
+     * @param onLink runs on an event loop
+     */
+    static ListeningSocket open(Path dataDir, SocketLoops loops, Consumer<Link> onLink)
+            throws IOException {
+        if (!loops.isNative()) {
+            throw new IOException("that needs the epoll transport");
+        }
+        int owner = Link.ownerOf(dataDir);
+        int self = OtherProcess.ownUser();
+        ListeningSocket socket =
+                ListeningSocket.bind(
+                        new ServerBootstrap()
+                                .group(loops.peerLoop())
+                                .channel(EpollServerDomainSocketChannel.class),
+                        Link.addressFor(dataDir));
+        socket.accept(connection -> {
+            if (Preconditions.mayTakeOver(userOf(connection), owner, self)) {
+                onLink.accept(Link.accepted((EpollDomainSocketChannel) connection));
+            } else {
+                // Without a thread or a line in the log, because any user can connect.
+                var _ = connection.close();
+            }
+        });
+        return socket;
+    }
+
+    private static int userOf(Channel connection) throws IOException {
+        return ((EpollDomainSocketChannel) connection).peerCredentials().uid();
+    }
+}

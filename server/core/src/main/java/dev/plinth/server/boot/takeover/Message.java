@@ -1,0 +1,108 @@
+package dev.plinth.server.boot.takeover;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.plinth.walio.WritePath;
+import java.io.IOException;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A message on a {@link Link}: a word, and then pairs like {@code key=value}, with spaces between
+ * them. The values are encoded as in a URL.
+ */
+record Message(String verb, Map<String, String> fields) {
+    static Message of(String verb, Object... keysAndValues) {
+        Map<String, String> fields = new LinkedHashMap<>();
+        for (int i = 0; i < keysAndValues.length; i += 2) {
+            fields.put(keysAndValues[i].toString(), keysAndValues[i + 1].toString());
+        }
+        return new Message(verb, fields);
+    }
+
+    static Message offering(SharedSocket socket) {
+        return of(
+                Link.SOCKET,
+                "host",
+                socket.address().host(),
+                "port",
+                socket.address().port(),
+                "keyspace",
+                socket.isOfKeyspace());
+    }
+
+    /** The socket that this offers. Its descriptor follows later. */
+    SharedSocket socket() throws IOException {
+        return new SharedSocket(
+                new SharedSocket.Address(text("host"), (int) number("port")),
+                Boolean.parseBoolean(text("keyspace")),
+                SharedSocket.NO_DESCRIPTOR);
+    }
+
+    static Message releasing(@Nullable WritePath path) {
+        return path == null ? of(Link.RELEASED) : of(Link.RELEASED, "write-path", path.label());
+    }
+
+    /** Null if there is none that this release knows. */
+    @Nullable WritePath writePath() {
+        try {
+            return WritePath.of(text("write-path"));
+        } catch (IOException | IllegalArgumentException _) {
+            return null;
+        }
+    }
+
+    String encode() {
+        StringBuilder text = new StringBuilder(verb);
+        fields.forEach((key, value) ->
+                text.append(' ').append(key).append('=').append(URLEncoder.encode(value, UTF_8)));
+        return text.toString();
+    }
+
+    static Message decode(String text) throws IOException {
+        String[] words = text.split(" ", -1);
+        Map<String, String> fields = new LinkedHashMap<>();
+        try {
+            for (int i = 1; i < words.length; i++) {
+                String[] pair = words[i].split("=", 2);
+                fields.put(pair[0], pair.length == 1 ? "" : URLDecoder.decode(pair[1], UTF_8));
+            }
+        } catch (IllegalArgumentException e) {
+            throw new IOException("malformed message \"" + words[0] + "\"", e);
+        }
+        return new Message(words[0], fields);
+    }
+
+    boolean is(String wanted) {
+        return verb.equals(wanted);
+    }
+
+    /** Fails unless this is the message that must come now. */
+    void require(String wanted) throws IOException {
+        if (is(Link.REFUSED)) {
+            throw new IOException(text("reason"));
+        }
+        if (!is(wanted)) {
+            throw new IOException("expected the message \"" + wanted + "\", got \"" + verb + "\"");
+        }
+    }
+
+    String text(String key) throws IOException {
+        String value = fields.get(key);
+        if (value == null) {
+            throw new IOException("the message \"" + verb + "\" lacks " + key);
+        }
+        return value;
+    }
+
+    long number(String key) throws IOException {
+        try {
+            return Long.parseLong(text(key));
+        } catch (NumberFormatException e) {
+            throw new IOException(key + " in the message \"" + verb + "\" is not a number", e);
+        }
+    }
+}

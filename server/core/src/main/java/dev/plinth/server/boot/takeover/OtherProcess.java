@@ -1,0 +1,181 @@
+package dev.plinth.server.boot.takeover;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import dev.plinth.walio.io.Clock;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What {@code /proc} tells about another process. One that is not visible there, such as that with
+ * the ID 0, looks as if it had ended.
+ */
+final class OtherProcess {
+    private static final Path PROC = Path.of("/proc");
+    private static final String LISTENING = "0A";
+
+    private final long pid;
+    private final Path folder;
+
+    /** It knows when the process has started, so it never confuses it with a later one. */
+    private final Optional<ProcessHandle> handle;
+
+    OtherProcess(long pid) {
+        this.pid = pid;
+        this.folder = PROC.resolve(Long.toString(pid));
+        this.handle = pid > 0 ? ProcessHandle.of(pid) : Optional.empty();
+    }
+
+    /** The effective user of this process. */
+    static int ownUser() {
+        return new OtherProcess(ProcessHandle.current().pid()).user();
+    }
+
+    long pid() {
+        return pid;
+    }
+
+    /** The process that holds the exclusive {@code flock} of a file; null if none is visible. */
+    static @Nullable OtherProcess holderOf(Path file) throws IOException {
+        // 1: FLOCK ADVISORY WRITE 4711 fe:00:1234 0 EOF. On some file systems, the device differs
+        // from the file's. And the process that took the lock may have passed it on.
+        String inode = ":" + Files.getAttribute(file, "unix:ino");
+        for (String line : lines(PROC.resolve("locks"))) {
+            String[] words = words(line);
+            if (words.length > 5 && words[1].equals("FLOCK") && words[5].endsWith(inode)) {
+                OtherProcess candidate = new OtherProcess(Long.parseLong(words[4]));
+                if (candidate.hasLocked(file)) {
+                    return candidate;
+                }
+            }
+        }
+        return null;
+    }
+
+    private boolean hasLocked(Path file) {
+        return descriptors().stream()
+                .filter(descriptor -> isSameFile(descriptor, file))
+                .flatMap(descriptor ->
+                        lines(folder.resolve("fdinfo").resolve(descriptor.getFileName())).stream())
+                .anyMatch(line -> line.matches("lock:.*FLOCK.*WRITE.*"));
+    }
+
+    /** Whether it has a segment of this log open. */
+    boolean usesLog(Path walDir) {
+        for (Path descriptor : descriptors()) {
+            // Its own path may be another one, in another mount namespace. And etcd has opened the
+            // first segment under another name.
+            Path name = Path.of(target(descriptor)).getFileName();
+            if (name != null
+                    && name.toString().endsWith(".wal")
+                    && isSameFile(descriptor, walDir.resolve(name))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** The TCP ports on which it listens. */
+    Set<Integer> ports() {
+        List<String> targets = descriptors().stream().map(OtherProcess::target).toList();
+        Set<Integer> ports = new HashSet<>();
+        for (String table : List.of("tcp", "tcp6")) {
+            // sl local_address rem_address st tx:rx tr:when retrnsmt uid timeout inode
+            for (String line : lines(PROC.resolve("self/net").resolve(table))) {
+                String[] words = words(line);
+                if (words.length > 9
+                        && words[3].equals(LISTENING)
+                        && targets.contains("socket:[" + words[9] + "]")) {
+                    ports.add(Integer.parseInt(words[1].substring(words[1].indexOf(':') + 1), 16));
+                }
+            }
+        }
+        return ports;
+    }
+
+    /** Its memory that the kernel cannot take back, unlike cached files. */
+    long residentBytes() {
+        return (Long.parseLong(status("RssAnon:", 1, "0"))
+                        + Long.parseLong(status("RssShmem:", 1, "0")))
+                << 10;
+    }
+
+    /** Its effective user; -1 if it has ended. */
+    int user() {
+        return (int) Long.parseLong(status("Uid:", 2, "-1"));
+    }
+
+    String name() {
+        return status("Name:", 1, "unknown");
+    }
+
+    /** Sends SIGTERM. Returns false if that is not allowed. */
+    boolean terminate() {
+        return handle.map(ProcessHandle::destroy).orElse(false) || hasEnded();
+    }
+
+    /** Whether it has closed all its files. Its parent need not have noticed yet. */
+    boolean hasEnded() {
+        return !handle.map(ProcessHandle::isAlive).orElse(false)
+                || (status("State:", 1, "Z").equals("Z") && status("Threads:", 1, "1").equals("1"));
+    }
+
+    /** Returns false if the time is over first. */
+    boolean awaitEnd(Duration limit, Clock clock) {
+        return Polling.until(this::hasEnded, limit, clock);
+    }
+
+    private String status(String key, int column, String otherwise) {
+        return lines(folder.resolve("status")).stream()
+                .map(OtherProcess::words)
+                .filter(words -> words[0].equals(key) && words.length > column)
+                .map(words -> words[column])
+                .findFirst()
+                .orElse(otherwise);
+    }
+
+    private List<Path> descriptors() {
+        try (Stream<Path> all = Files.list(folder.resolve("fd"))) {
+            return all.toList();
+        } catch (IOException | UncheckedIOException _) {
+            return List.of();
+        }
+    }
+
+    private static String target(Path descriptor) {
+        try {
+            return Files.readSymbolicLink(descriptor).toString();
+        } catch (IOException _) {
+            return "";
+        }
+    }
+
+    private static boolean isSameFile(Path descriptor, Path file) {
+        try {
+            return Files.isSameFile(descriptor, file);
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    private static List<String> lines(Path file) {
+        try {
+            return Files.readAllLines(file, ISO_8859_1);
+        } catch (IOException _) {
+            return List.of();
+        }
+    }
+
+    private static String[] words(String line) {
+        return line.strip().split("\\s+", -1);
+    }
+}

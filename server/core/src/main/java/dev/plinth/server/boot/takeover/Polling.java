@@ -1,0 +1,27 @@
+package dev.plinth.server.boot.takeover;
+
+import dev.plinth.walio.io.Clock;
+import java.time.Duration;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+
+/** Waits for things that announce themselves to nobody. */
+final class Polling {
+    static final Duration FOR_EVER = Duration.ofNanos(Long.MAX_VALUE);
+
+    private static final long PAUSE_NANOS = 5_000_000;
+
+    private Polling() {}
+
+    /** Returns false if the time is over first. */
+    static boolean until(BooleanSupplier condition, Duration limit, Clock clock) {
+        long begin = clock.monotonicNanos();
+        while (!condition.getAsBoolean()) {
+            if (clock.monotonicNanos() - begin > limit.toNanos()) {
+                return false;
+            }
+            LockSupport.parkNanos(PAUSE_NANOS);
+        }
+        return true;
+    }
+}

@@ -1,0 +1,111 @@
+package dev.plinth.server.boot.takeover;
+
+import dev.plinth.server.boot.engine.TokenKinds;
+import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.shared.tls.ListenerSecurity;
+import dev.plinth.server.shared.tls.PeerSecurity;
+import dev.plinth.server.state.auth.PasswordFile;
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.StorageCheck;
+import dev.plinth.walio.check.LinuxSystemView;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.LinuxDisk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/** Finds the reasons for which a start would fail, as far as that needs no lock and no port. */
+final class Preconditions {
+    /**
+     * What the new process needs beside the old one: the JVM, the warm-up, and the log's last
+     * entries. It builds its key index only after the old one has freed its own.
+     */
+    static final long NEW_PROCESS_BYTES = 256L << 20;
+
+    private Preconditions() {}
+
+    /**
+     * Anybody else would create files that the member's usual user cannot open, even root. A member
+     * may run as another user than the owner, for example through the directory's group.
+     */
+    static boolean mayTakeOver(int user, int directoryOwner, int runningUser) {
+        return user == directoryOwner || user == runningUser;
+    }
+
+    static void checkMemory(long oldBytes, long limitBytes) throws StartException {
+        if (oldBytes + NEW_PROCESS_BYTES > limitBytes) {
+            throw new StartException(
+                    String.format(
+                            Locale.ROOT,
+                            "two processes do not fit into the memory limit of %d MiB: the running one has %d MiB, and this one needs %d MiB; restart the member instead",
+                            limitBytes >> 20,
+                            oldBytes >> 20,
+                            NEW_PROCESS_BYTES >> 20));
+        }
+    }
+
+    /** Checks the storage, and the files that the flags name. The start repeats all warnings. */
+    static void checkFiles(ServerConfig config, DataDir dir, Clock clock) throws StartException {
+        Log silent = Log.silent();
+        InstantSource time = () -> Instant.ofEpochMilli(clock.wallMillis());
+        boolean _ = dir.isUsed();
+        new StorageCheck(new LinuxSystemView(new LinuxDisk()), new Metrics(), silent).run(config);
+        var _ = PeerSecurity.open(config, time, new SecureRandom(), Runnable::run, silent);
+        var _ = ListenerSecurity.open(config, time, new SecureRandom(), Runnable::run, silent);
+        TokenKinds.check(config.auth().tokens(), clock, silent);
+        Path password = config.auth().rootPasswordFile();
+        if (password != null) {
+            var _ = PasswordFile.read("root-password-file", password);
+        }
+    }
+
+    /**
+     * @param oldPorts those of the running process. For these, only the host can be checked
+     */
+    static void checkPorts(ServerConfig.Listeners listeners, Set<Integer> oldPorts)
+            throws StartException {
+        List<ListenUrl> tried = new ArrayList<>();
+        for (ListenUrl url : urls(listeners)) {
+            tried.add(
+                    !url.isUnix() && oldPorts.contains(url.port())
+                            ? new ListenUrl(url.scheme(), url.host(), 0, url.text(), null)
+                            : url);
+        }
+        PortCheck.check(tried, listeners.reusePort());
+    }
+
+    /** Whether the member will ask for a socket of the running process. */
+    static boolean isWanted(SharedSocket socket, ServerConfig.Listeners listeners)
+            throws IOException {
+        for (ListenUrl url : urls(listeners)) {
+            if (SharedSocket.Address.of(url).equals(socket.address())) {
+                return true;
+            }
+        }
+        // The ports of keyspaces are on the hosts of the client URLs.
+        for (ListenUrl url : socket.isOfKeyspace() ? listeners.client() : List.<ListenUrl>of()) {
+            if (SharedSocket.Address.of(url).host().equals(socket.address().host())) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static List<ListenUrl> urls(ServerConfig.Listeners all) {
+        return Stream.of(all.peer(), all.client(), all.clientHttp(), all.metrics())
+                .flatMap(List::stream)
+                .toList();
+    }
+}

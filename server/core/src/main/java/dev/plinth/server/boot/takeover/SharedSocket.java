@@ -1,0 +1,54 @@
+package dev.plinth.server.boot.takeover;
+
+import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.shared.config.ListenUrl;
+import io.netty.channel.unix.FileDescriptor;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * A listening socket on its way from one member to the next.
+ *
+ * @param isOfKeyspace whether the catalog of keyspaces has asked for it, instead of a flag
+ * @param descriptor {@link #NO_DESCRIPTOR} before it has arrived, and without the epoll transport
+ */
+record SharedSocket(Address address, boolean isOfKeyspace, int descriptor) {
+    static final int NO_DESCRIPTOR = -1;
+
+    /**
+     * What a socket was bound to.
+     *
+     * @param host an IP address, or the absolute path of a Unix socket
+     * @param port -1 for a Unix socket
+     */
+    record Address(String host, int port) {
+        static Address of(ListenUrl url) throws IOException {
+            return new Address(
+                    url.isUnix()
+                            ? Path.of(url.host()).toAbsolutePath().toString()
+                            : PortCheck.address(url).getAddress().getHostAddress(),
+                    url.port());
+        }
+
+        /** A Unix socket is of no use without its file. */
+        boolean isReachable() {
+            return port >= 0 || Files.exists(Path.of(host));
+        }
+    }
+
+    SharedSocket with(int newDescriptor) {
+        return new SharedSocket(address, isOfKeyspace, newDescriptor);
+    }
+
+    /** Closes this process's descriptor. */
+    void close() {
+        try {
+            if (descriptor != NO_DESCRIPTOR) {
+                new FileDescriptor(descriptor).close();
+            }
+        } catch (IOException _) {
+            // Linux has released it all the same.
+        }
+    }
+}

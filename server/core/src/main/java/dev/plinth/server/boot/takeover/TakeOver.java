@@ -1,0 +1,284 @@
+package dev.plinth.server.boot.takeover;
+
+import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.process.InitDaemon;
+import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.walio.WritePath;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.LinuxDisk;
+import dev.plinth.walio.io.LockKind;
+import dev.plinth.walio.io.OpenFlag;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The new process's side of {@code --take-over}. It does all that can fail or take long while the
+ * old process serves. Then it makes that one stop, and the member starts with what it has left.
+ *
+ * <p>The locks of the database and of the log keep two processes from writing, as at any start. The
+ * lock of the data directory only keeps two take-overs apart.
+ */
+public final class TakeOver {
+    /** For tests: the step after which this process waits until the old one has ended. */
+    private static final String HOLD_PROPERTY = "plinth.take-over.hold";
+
+    /** Saving the index of a large database takes seconds. */
+    private static final Duration PREPARE_LIMIT = Duration.ofMinutes(5);
+
+    /** How long a process may take to end once it has closed the connection. */
+    private static final Duration END_LIMIT = Duration.ofMinutes(1);
+
+    /** A member without a quorum does not serve, whichever process runs it. */
+    private static final long SERVING_SECONDS = 2;
+
+    private final ServerConfig config;
+    private final DataDir dir;
+    private final String notifySocket;
+
+    /** Set if this is the reload of a systemd service. */
+    private final @Nullable String mainPid;
+
+    private final Clock clock;
+    private final Log log;
+
+    private @Nullable DiskFile directoryLock;
+    private @Nullable Predecessor replaced;
+    private long switchNanos;
+
+    public TakeOver(ServerConfig config, Map<String, String> environment, Clock clock, Log log) {
+        this.config = config;
+        this.dir =
+                new DataDir(
+                        new LinuxDisk(),
+                        config.identity().dataDir(),
+                        config.identity().walDir(),
+                        Log.silent());
+        this.notifySocket = environment.getOrDefault("NOTIFY_SOCKET", "");
+        this.mainPid = notifySocket.isEmpty() ? null : environment.get("MAINPID");
+        this.clock = clock;
+        this.log = log;
+    }
+
+    /**
+     * Returns when no other process has the data open.
+     *
+     * @param warmUp runs if there is a process to replace, while that serves
+     * @throws StartException if that process goes on
+     */
+    public Inheritance run(Runnable warmUp) throws StartException {
+        try {
+            lockDirectory();
+            OtherProcess process;
+            try (Predecessor old = Predecessor.find(dir)) {
+                requireMainProcess(old);
+                if (old == null) {
+                    return nobodyThere();
+                }
+                log.info(
+                        "take-over: found the running member",
+                        "pid",
+                        old.process().pid(),
+                        "program",
+                        old.program());
+                Preconditions.checkMemory(old.process().residentBytes(), MemberCore.memoryBytes());
+                check(old);
+                process = old.process();
+            }
+            reached("checked", process);
+            warmUp.run();
+            return replace();
+        } catch (IOException e) {
+            throw new StartException(String.valueOf(e.getMessage()), e);
+        }
+    }
+
+    private void lockDirectory() throws IOException, StartException {
+        if (!Files.exists(dir.root())) {
+            return;
+        }
+        DiskFile directory = new LinuxDisk().open(dir.root(), 0, OpenFlag.READ);
+        directoryLock = directory;
+        boolean isLocked;
+        try {
+            isLocked = directory.tryLock(LockKind.FLOCK_EXCLUSIVE);
+        } catch (IOException _) {
+            // NFS cannot lock a directory. The old process still hands over only once.
+            return;
+        }
+        if (!isLocked) {
+            throw new StartException("another take-over of " + dir.root() + " is under way");
+        }
+    }
+
+    private void unlockDirectory() {
+        try (DiskFile _ = directoryLock) {
+            directoryLock = null;
+        } catch (IOException e) {
+            log.warn("cannot unlock the data directory", "error", e.getMessage());
+        }
+    }
+
+    /** Otherwise a changed data directory would give the service a second, empty member. */
+    private void requireMainProcess(@Nullable Predecessor old) throws StartException {
+        if (mainPid != null
+                && (old == null || !mainPid.equals(Long.toString(old.process().pid())))) {
+            throw new StartException(
+                    "the service's main process %s does not use %s; restart the service instead"
+                            .formatted(mainPid, dir.root()));
+        }
+    }
+
+    private Inheritance nobodyThere() {
+        log.info("take-over: no process has the data open; starting as usual");
+        unlockDirectory();
+        return Inheritance.none(log);
+    }
+
+    private void check(Predecessor old) throws StartException {
+        Preconditions.checkFiles(config, dir, clock);
+        Preconditions.checkPorts(config.listeners(), old.ports());
+    }
+
+    /** Looks again, because much can happen during a warm-up. */
+    private Inheritance replace() throws IOException, StartException {
+        Predecessor old = Predecessor.find(dir);
+        if (old == null) {
+            return nobodyThere();
+        }
+        try {
+            check(old);
+            // The start must not stop for the garbage of the warm-up.
+            System.gc();
+            reached("warm", old.process());
+            Link link = old.link();
+            Inheritance left = link == null ? terminate(old) : switchWith(old, link);
+            replaced = old;
+            return left;
+        } catch (IOException | StartException e) {
+            old.close();
+            throw e;
+        }
+    }
+
+    private Inheritance terminate(Predecessor old) throws StartException {
+        long pid = old.process().pid();
+        log.info(
+                "take-over: the running process cannot hand over; stopping it with SIGTERM",
+                "pid",
+                pid);
+        // First, because systemd stops the whole service when its main process ends.
+        InitDaemon.setMainProcess(notifySocket, ProcessHandle.current().pid(), log);
+        switchNanos = clock.monotonicNanos();
+        if (!old.process().terminate()) {
+            InitDaemon.setMainProcess(notifySocket, pid, log);
+            throw new StartException("this process may not send SIGTERM to process " + pid);
+        }
+        boolean _ = old.process().awaitEnd(Polling.FOR_EVER, clock);
+        reached("released", old.process());
+        return Inheritance.none(log);
+    }
+
+    private Inheritance switchWith(Predecessor old, Link link) throws IOException, StartException {
+        List<SharedSocket> wanted = new ArrayList<>();
+        List<Message> drops = new ArrayList<>();
+        List<SharedSocket> offered = old.takeSockets();
+        for (int number = 0; number < offered.size(); number++) {
+            SharedSocket socket = offered.get(number);
+            if (Preconditions.isWanted(socket, config.listeners())) {
+                wanted.add(socket);
+            } else {
+                socket.close();
+                drops.add(Message.of(Link.DROP, "number", number));
+            }
+        }
+        WritePath writePath = null;
+        try {
+            link.limitWaits(PREPARE_LIMIT);
+            link.send(Message.of(Link.PREPARE));
+            link.receive().require(Link.PREPARED);
+            reached("prepared", old.process());
+            // There is no way back, however long the old process needs for its files.
+            link.limitWaits(Polling.FOR_EVER);
+            for (Message drop : drops) {
+                link.send(drop);
+            }
+            switchNanos = clock.monotonicNanos();
+            link.send(Message.of(Link.SWITCH));
+            reached("switching", old.process());
+            Message released = link.receive();
+            released.require(Link.RELEASED);
+            writePath = released.writePath();
+        } catch (EOFException e) {
+            log.warn("take-over: lost the connection to the old process; waiting for its end");
+            if (!old.process().awaitEnd(END_LIMIT, clock)) {
+                throw new StartException(
+                        "the running process has abandoned the hand-over; see its log", e);
+            }
+            switchNanos = clock.monotonicNanos();
+        }
+        reached("released", old.process());
+        return Inheritance.of(wanted, writePath, log);
+    }
+
+    /**
+     * Call this when the member has started. Lets the old process end, unless this member fails at
+     * once. Returns at once.
+     */
+    public void memberStarted(CompletableFuture<Void> serving) {
+        Predecessor old = replaced;
+        replaced = null;
+        if (old != null) {
+            var _ =
+                    serving.copy()
+                            .completeOnTimeout(null, SERVING_SECONDS, TimeUnit.SECONDS)
+                            .thenRunAsync(
+                                    () -> complete(old),
+                                    task ->
+                                            Thread.ofPlatform()
+                                                    .daemon()
+                                                    .name("take-over")
+                                                    .start(task));
+        }
+    }
+
+    private void complete(Predecessor old) {
+        long tookNanos = clock.monotonicNanos() - switchNanos;
+        reached("started", old.process());
+        Link link = old.link();
+        try (old) {
+            if (link != null) {
+                InitDaemon.setMainProcess(notifySocket, ProcessHandle.current().pid(), log);
+                link.send(Message.of(Link.STARTED));
+            }
+        } catch (IOException _) {
+            // It has ended already.
+        }
+        unlockDirectory();
+        log.info(
+                "take-over: complete",
+                "old-pid",
+                old.process().pid(),
+                "took",
+                GoDuration.format(tookNanos));
+    }
+
+    private void reached(String step, OtherProcess old) {
+        log.info("take-over: " + step);
+        if (step.equals(System.getProperty(HOLD_PROPERTY))) {
+            boolean _ = old.awaitEnd(Polling.FOR_EVER, clock);
+        }
+    }
+}

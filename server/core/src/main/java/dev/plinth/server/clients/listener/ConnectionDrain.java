@@ -1,0 +1,88 @@
+package dev.plinth.server.clients.listener;
+
+import dev.plinth.server.http2.ConnectionHandler;
+import dev.plinth.walio.io.Clock;
+import io.netty.channel.Channel;
+import io.netty.channel.EventLoop;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+
+/**
+ * Ends the connections of clients so that they can continue with the next process. Each call that
+ * will end by itself gets its response. Watches and other endless calls then lose their connection,
+ * after which etcd's clients resume them. All other clients wait meanwhile, so each wait is short.
+ */
+public final class ConnectionDrain {
+    /** For a client to confirm the end, or to send the HTTP request that may be on its way. */
+    private static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
+    /** After a failed handshake, a gRPC client would pause for a second. */
+    private static final long HANDSHAKE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    private static final long CALL_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private static final long PAUSE_NANOS = 500_000;
+
+    private ConnectionDrain() {}
+
+    /**
+     * Blocks until the connections have ended. Their listeners must accept no more.
+     *
+     * @return how many were cut although a call was running
+     */
+    public static int run(Collection<Channel> connections, Clock clock) {
+        Map<EventLoop, List<Channel>> byLoop =
+                connections.stream()
+                        .collect(
+                                Collectors.groupingBy(
+                                        Channel::eventLoop,
+                                        Collectors.toCollection(ArrayList::new)));
+        long begin = clock.monotonicNanos();
+        for (long nanos = 0; !byLoop.isEmpty(); nanos = clock.monotonicNanos() - begin) {
+            turn(byLoop, nanos);
+            if (nanos > CALL_NANOS) {
+                break;
+            }
+            LockSupport.parkNanos(PAUSE_NANOS);
+        }
+        List<Channel> busy = byLoop.values().stream().flatMap(List::stream).toList();
+        busy.stream()
+                .map(ConnectionHandler::cut)
+                .toList()
+                .forEach(cut -> cut.awaitUninterruptibly());
+        return busy.size();
+    }
+
+    private static void turn(Map<EventLoop, List<Channel>> byLoop, long nanos) {
+        List<CompletableFuture<?>> turns = new ArrayList<>();
+        byLoop.forEach((loop, open) ->
+                turns.add(
+                        CompletableFuture.runAsync(
+                                () -> open.removeIf(one -> ends(one, nanos)), loop)));
+        turns.forEach(CompletableFuture::join);
+        byLoop.values().removeIf(List::isEmpty);
+    }
+
+    private static boolean ends(Channel connection, long nanos) {
+        if (!connection.isOpen()) {
+            return true;
+        }
+        ConnectionHandler http2 = connection.pipeline().get(ConnectionHandler.class);
+        if (http2 != null) {
+            return http2.drain(nanos > GRACE_NANOS);
+        }
+        if (connection.pipeline().last() instanceof PlainHttp.Connection http) {
+            return http.drain(nanos > GRACE_NANOS);
+        }
+        if (nanos > HANDSHAKE_NANOS) {
+            var _ = connection.close();
+        }
+        return !connection.isOpen();
+    }
+}

@@ -1,0 +1,89 @@
+package dev.plinth.server.boot.takeover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.harness.ClusterNode;
+import dev.plinth.server.harness.ServerProcess;
+import dev.plinth.server.harness.SteadyWriter;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** One of the two processes, or both, are killed at each step of a take-over, under writes. */
+class KilledTakeOverIT {
+    private static final Duration LIMIT = Duration.ofMinutes(2);
+    private static final List<String> STEPS =
+            List.of("checked", "warm", "prepared", "switching", "released", "started");
+
+    enum Victim {
+        NEW,
+        OLD,
+        BOTH
+    }
+
+    @TempDir Path dir;
+
+    @ParameterizedTest
+    @EnumSource
+    void whatRemainsHasEveryAcknowledgedWrite(Victim victim) {
+        try (ClusterNode node = ClusterNode.plinth("m", dir)) {
+            node.start(ClusterNode.cluster(List.of(node)), "new", List.of("--warm-up=false"))
+                    .process()
+                    .awaitReady();
+            try (SteadyWriter writer = new SteadyWriter(List.of(node))) {
+                for (String step : STEPS) {
+                    kill(node, victim, step);
+                    // This also ends the client's pause after a refused connection.
+                    var _ = node.revision();
+                    writer.awaitMore(20, LIMIT, "after a kill at " + step);
+                    assertThat(writer.missingAt(node)).as(step).isEmpty();
+                    if (victim == Victim.NEW && !step.equals("started")) {
+                        assertThat(writer.failures()).as(step).isEmpty();
+                    }
+                }
+                assertThat(writer.staleReads()).isEmpty();
+            }
+        }
+    }
+
+    private static void kill(ClusterNode node, Victim victim, String step) {
+        ServerProcess old = node.process();
+        int starts = count(old, ServerProcess.READY);
+        ServerProcess next = node.startBeside("-Dplinth.take-over.hold=" + step);
+        try {
+            next.awaitStartLine("take-over: " + step);
+        } catch (AssertionError e) {
+            next.close();
+            throw e;
+        }
+        switch (victim) {
+            case NEW -> {
+                next.kill();
+                if (STEPS.indexOf(step) >= STEPS.indexOf("switching")) {
+                    old.awaitLine(ServerProcess.READY, starts);
+                }
+            }
+            case OLD -> {
+                old.kill();
+                node.follow(next).awaitReady();
+                if (!step.equals("checked")) {
+                    next.awaitLine("take-over: complete");
+                }
+            }
+            case BOTH -> {
+                // Neither may react to the end of the other.
+                next.pause();
+                old.kill();
+                next.kill();
+                node.startAgain().process().awaitReady();
+            }
+        }
+    }
+
+    private static int count(ServerProcess process, String text) {
+        return (int) process.log().stream().filter(line -> line.contains(text)).count();
+    }
+}

@@ -1,0 +1,216 @@
+package dev.plinth.server.boot.takeover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.CompactionRequest;
+import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
+import dev.plinth.api.etcdserverpb.LeaseGrpc;
+import dev.plinth.api.etcdserverpb.LeaseTimeToLiveRequest;
+import dev.plinth.server.harness.ClusterNode;
+import dev.plinth.server.harness.Http;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.harness.ServerProcess;
+import dev.plinth.server.harness.SteadyWriter;
+import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A new process replaces a running one, or leaves it alone. */
+class TakeOverIT {
+    private static final Duration LIMIT = Duration.ofMinutes(1);
+    private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
+
+    @TempDir Path dir;
+
+    private static ClusterNode alone(ClusterNode node, String... flags) {
+        node.start(ClusterNode.cluster(List.of(node)), "new", List.of(flags))
+                .process()
+                .awaitReady();
+        return node;
+    }
+
+    @Test
+    void soleMemberFailsNoCallAndItsWatchesHaveNoGap() throws Exception {
+        // The path of a Unix socket could not be so long.
+        try (ClusterNode node =
+                        alone(
+                                ClusterNode.plinth("m", dir.resolve("x".repeat(200))),
+                                "--warm-up=false",
+                                "--take-over");
+                GaplessWatch busy = new GaplessWatch(node.channel(), "steady/", 1);
+                GaplessWatch idle = new GaplessWatch(node.channel(), "idle/", 1);
+                SteadyWriter writer = new SteadyWriter(List.of(node))) {
+            var leases = LeaseGrpc.newBlockingStub(node.channel());
+            long lease =
+                    leases.leaseGrant(LeaseGrantRequest.newBuilder().setTTL(600).build()).getID();
+            var _ = idle.await(1, 0);
+            writer.awaitMore(20, LIMIT, "before");
+            var _ = busy.await(1, 10);
+            var _ = node.keys().compact(CompactionRequest.newBuilder().setRevision(10).build());
+
+            node.takeOver();
+            writer.awaitMore(20, LIMIT, "after");
+            writer.stop();
+
+            assertThat(node.process().log()).noneMatch(line -> line.contains("cannot rehearse"));
+            assertThat(writer.failures()).isEmpty();
+            assertThat(writer.staleReads()).isEmpty();
+            assertThat(writer.missingAt(node)).isEmpty();
+            long last = node.revision();
+            assertThat(busy.await(2, last))
+                    .isEqualTo(LongStream.rangeClosed(2, last).boxed().toList());
+            node.putPatiently(ByteString.copyFromUtf8("idle/key"), ByteString.EMPTY);
+            assertThat(idle.await(2, last + 1)).containsExactly(last + 1);
+            assertThat(
+                            leases.leaseTimeToLive(
+                                            LeaseTimeToLiveRequest.newBuilder()
+                                                    .setID(lease)
+                                                    .build())
+                                    .getTTL())
+                    .isPositive();
+        }
+    }
+
+    @Test
+    void eachOfThreeMembersIsReplacedWithoutAFailedCall() {
+        try (ClusterNode first = ClusterNode.plinth("m1", dir);
+                ClusterNode second = ClusterNode.plinth("m2", dir);
+                ClusterNode third = ClusterNode.plinth("m3", dir)) {
+            List<ClusterNode> nodes = List.of(first, second, third);
+            nodes.forEach(node ->
+                    node.start(ClusterNode.cluster(nodes), "new", List.of("--warm-up=false")));
+            nodes.forEach(node -> node.process().awaitReady());
+            try (SteadyWriter writer = new SteadyWriter(nodes)) {
+                boolean hasLed = false;
+                for (ClusterNode node : nodes) {
+                    writer.awaitMore(20, LIMIT, "before " + node);
+                    ServerProcess old = node.process();
+                    node.takeOver();
+                    node.process().awaitReady();
+                    hasLed |=
+                            old.log().stream()
+                                    .anyMatch(
+                                            line -> line.contains("leadership transfer finished"));
+                }
+                writer.awaitMore(20, LIMIT, "after all");
+                writer.stop();
+
+                assertThat(hasLed).isTrue();
+                assertThat(writer.failures()).isEmpty();
+                assertThat(writer.staleReads()).isEmpty();
+                nodes.forEach(node -> assertThat(writer.missingAt(node)).isEmpty());
+            }
+            ClusterNode.assertSameHash(nodes);
+        }
+    }
+
+    @Test
+    void newFlagsAddDropAndMoveUrls() throws Exception {
+        int dropped = LoopbackPorts.free();
+        int added = LoopbackPorts.free();
+        int moved = LoopbackPorts.free();
+        Path file = dir.resolve("kept.sock");
+        String metrics =
+                "--listen-metrics-urls=unix://" + file + ",http://127.0.0.1:%s,http://%s:" + moved;
+        try (ClusterNode node =
+                alone(
+                        ClusterNode.plinth("m", dir),
+                        "--warm-up=false",
+                        metrics.formatted(dropped, "127.0.0.1"))) {
+            // This connection has yet to send anything when the old process stops.
+            try (Socket _ = new Socket(LOOPBACK, dropped)) {
+                node.takeOver(metrics.formatted(added, "127.0.0.2"));
+            }
+            node.takeOver(metrics.formatted(added, "127.0.0.2"));
+
+            assertThat(Http.get("127.0.0.1:" + added, "/livez")).startsWith("ok");
+            assertThat(Http.get("127.0.0.2:" + moved, "/livez")).startsWith("ok");
+            SocketChannel.open(UnixDomainSocketAddress.of(file)).close();
+            for (int port : List.of(dropped, moved)) {
+                assertThatThrownBy(() -> new Socket(LOOPBACK, port).close())
+                        .isInstanceOf(ConnectException.class);
+            }
+            var _ = node.process().stop();
+            assertThat(file).doesNotExist();
+        }
+    }
+
+    @Test
+    void failureSaysWhyAndLeavesTheOldProcessServing() throws Exception {
+        try (ClusterNode node = alone(ClusterNode.plinth("m", dir), "--warm-up=false");
+                SteadyWriter writer = new SteadyWriter(List.of(node));
+                ServerSocket taken = new ServerSocket(0, 1, LOOPBACK)) {
+            Path absent = dir.resolve("absent");
+            fails(
+                    node,
+                    "",
+                    absent.toString(),
+                    "--listen-metrics-urls=https://127.0.0.1:0",
+                    "--cert-file=" + absent,
+                    "--key-file=" + absent);
+            fails(
+                    node,
+                    "",
+                    "address already in use",
+                    "--listen-metrics-urls=http://127.0.0.1:" + taken.getLocalPort());
+            fails(node, "", "check --wal-dir", "--wal-dir=" + dir);
+            fails(node, "-Dplinth.memory.mib=260", "do not fit into the memory limit of 260 MiB");
+            try (ServerProcess first = node.startBeside("-Dplinth.take-over.hold=checked")) {
+                first.awaitStartLine("take-over: checked");
+                fails(node, "", "another take-over");
+            }
+            assertThat(node.process().log()).noneMatch(line -> line.contains("hand-over:"));
+
+            // Only the open database shows that this version is too low.
+            fails(node, "", "3.5", "--compat-version=3.5");
+            node.process().awaitLine("the new process has failed");
+            writer.awaitMore(20, LIMIT, "after a failed start");
+            node.takeOver();
+            writer.stop();
+            assertThat(writer.failures()).isEmpty();
+            assertThat(writer.missingAt(node)).isEmpty();
+        }
+    }
+
+    private static void fails(ClusterNode node, String javaOption, String reason, String... flags) {
+        try (ServerProcess next = node.startBeside(javaOption, flags)) {
+            assertThat(next.awaitExit()).isOne();
+            assertThat(next.log())
+                    .anyMatch(line -> line.contains("\"fatal\"") && line.contains(reason));
+        }
+    }
+
+    @Test
+    void etcdIsStoppedWithSigtermAndCanReturnAfterATakeOver() {
+        ByteString key = ByteString.copyFromUtf8("key");
+        try (ClusterNode node = alone(ClusterNode.etcd("m", dir));
+                ServerProcess etcd = node.process()) {
+            node.putPatiently(key, key);
+            fails(node, "", "check --wal-dir", "--wal-dir=" + dir);
+            node.follow(node.startBeside("", "--warm-up=false")).awaitReady();
+            var _ = etcd.awaitExit();
+            assertThat(etcd.log()).anyMatch(line -> line.contains("\"signal\":\"terminated\""));
+            node.putPatiently(key, key);
+            node.takeOver("--warm-up=false");
+            node.putPatiently(key, key);
+            node.process().kill();
+
+            node.startAgainAsEtcd().process().awaitReady();
+            assertThat(node.revision()).isEqualTo(4);
+            assertThat(Stream.concat(etcd.log().stream(), node.process().log().stream()))
+                    .noneMatch(line -> line.contains("invalid file"));
+        }
+    }
+}
