@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -27,6 +28,9 @@ final class SegmentPurge {
 
     /** About how much was released since the limit last caused a purge. */
     private final AtomicLong releasedBytes = new AtomicLong();
+
+    /** Whether the limit has caused a purge that nobody has begun. */
+    private final AtomicBoolean isDue = new AtomicBoolean();
 
     private volatile boolean isStopped;
 
@@ -50,6 +54,7 @@ final class SegmentPurge {
         if (releasedBytes.addAndGet(released.size() * allocator.sizes().current())
                 >= allocator.limitBytes() / SegmentAllocator.LIMIT_PARTS) {
             releasedBytes.set(0);
+            isDue.set(true);
             allocator.add(this::purgeToLimit);
         }
     }
@@ -62,8 +67,13 @@ final class SegmentPurge {
         isStopped = true;
     }
 
-    private void purgeToLimit() throws IOException {
-        if (isStopped) {
+    /**
+     * Runs the purge that the limit has caused, if it is still due. The log writer calls this
+     * before it takes a new segment, so that a late filler does not let the log grow beyond its
+     * limit.
+     */
+    void purgeToLimit() throws IOException {
+        if (!isDue.getAndSet(false) || isStopped) {
             return;
         }
         try {

@@ -417,6 +417,7 @@ public final class WriteAheadLog implements AutoCloseable {
     private void cut(boolean isEarly, @Nullable SnapshotMark mark) throws IOException {
         Check.that(!hasUncommitted(), "a segment ends with records that are not written");
         try {
+            purge.purgeToLimit();
             rotation.rotate(isEarly, mark == null ? lastSavedIndex + 1 : mark.index(), mark);
         } catch (IOException | RuntimeException | Error e) {
             throw fence(e);

@@ -36,6 +36,7 @@ class ElasticLogTest {
     private final WriteAheadLog log;
     private final SegmentFiller filler;
     private boolean isWoken = true;
+    private boolean isFillerLate;
     private int unfilled;
     private long index;
 
@@ -70,7 +71,9 @@ class ElasticLogTest {
             log.appendEntry(index, entry, 0, entry.length);
             log.appendState(TestRecords.state(1, 1, index));
             log.commit();
-            fill();
+            if (!isFillerLate) {
+                fill();
+            }
         }
     }
 
@@ -113,6 +116,17 @@ class ElasticLogTest {
                 disk.list(WAL).stream().filter(name -> name.endsWith(".wal")).toList();
         log.close();
         assertThat(disk.list(WAL)).containsAll(segments).hasSizeGreaterThan(8);
+    }
+
+    @Test
+    void logStaysWithinItsLimitIfTheFillerGetsNoTurn() throws IOException {
+        log.limitTo(() -> 16 * SMALLEST);
+        isFillerLate = true;
+        for (int i = 0; i < 400; i++) {
+            write(1, 1000);
+            log.releaseTo(index);
+            assertThat(bytesOnDisk() - disk.deletedBytes()).isLessThan(16 * SMALLEST);
+        }
     }
 
     @Test
