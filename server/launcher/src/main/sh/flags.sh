@@ -204,6 +204,16 @@ collector_flags() {
     echo "-XX:MinHeapFreeRatio=20 -XX:MaxHeapFreeRatio=40"
 }
 
+# Allows the warm-up (class WarmUp), and tells it how much CPU time there is. It needs the optimizing compiler to be of
+# use. Its scratch members need memory, 40 threads and 100 files, which the real member must not lack then.
+warm_up_flags() {
+  ! user_sets -Xint || return 0
+  ! user_value -XX:TieredStopAtLevel= || [ "$value" = 4 ] || return 0
+  [ "$memory_mib" -ge 500 ] && [ "$heap_mib" -ge 120 ] && [ "$files" -ge 1024 ] || return 0
+  [ "$tasks" -ge $((member_tasks + 4 * millicores / 1000 + 40)) ] || return 0
+  defaults "-Dplinth.warmUp.millicores=$millicores"
+}
+
 # The server's JVM flags:
 #   TrimNativeHeap    The JIT compiler's threads need native memory for short moments. This flag returns it to the
 #                     system afterwards. MALLOC_ARENA_MAX, which the launcher sets, limits it.
@@ -229,6 +239,7 @@ server_flags() {
   [ -z "$has_unseen_limit" ] || defaults "-Dplinth.memory.mib=$memory_mib"
   heap_limit_flags
   collector_flags
+  warm_up_flags
   later=$((millicores <= 1000))
   defaults -XX:Tier0InvokeNotifyFreqLog=$((8 + later)) -XX:Tier0BackedgeNotifyFreqLog=16 \
     -XX:Tier2InvokeNotifyFreqLog=$((later ? 16 : 11)) -XX:Tier2BackedgeNotifyFreqLog=$((later ? 18 : 17)) \

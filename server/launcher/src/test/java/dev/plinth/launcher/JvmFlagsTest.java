@@ -138,6 +138,28 @@ class JvmFlagsTest {
     }
 
     @Test
+    void theWarmUpLearnsTheQuotaAndNeedsTheOptimizingCompiler() throws IOException {
+        write("sys/fs/cgroup/cpu.max", "75000 100000");
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).contains("-Dplinth.warmUp.millicores=750");
+        for (String option : List.of("-XX:TieredStopAtLevel=1", "-Xint", "-Xmx64m")) {
+            assertThat(flags("PLINTH_JAVA_OPTS", option))
+                    .noneMatch(flag -> flag.contains("warmUp"));
+        }
+    }
+
+    @Test
+    void aLowLimitOnMemoryOrTasksLeavesOutTheWarmUp() throws IOException {
+        write("sys/fs/cgroup/memory.max", Long.toString(512 << 20));
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).anyMatch(flag -> flag.contains("warmUp"));
+        write("sys/fs/cgroup/memory.max", Long.toString(384 << 20));
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).noneMatch(flag -> flag.contains("warmUp"));
+        write("sys/fs/cgroup/memory.max", "max");
+        write("sys/fs/cgroup/pids.max", "80");
+        write("sys/fs/cgroup/pids.current", "1");
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).noneMatch(flag -> flag.contains("warmUp"));
+    }
+
+    @Test
     void aLimitOnTasksLowersTheNumberOfCores() throws IOException {
         assertThat(flags("PLINTH_JAVA_OPTS", "")).noneMatch(flag -> flag.contains("ActiveProc"));
         write("sys/fs/cgroup/pids.max", "100");

@@ -233,6 +233,7 @@ final class Assembly {
         // The log of a joining member does not mention the others yet.
         transport.join(engine.existing());
         consensus.begin();
+        lifecycle.running().complete(consensus.startedAlone());
         var _ =
                 services.threads()
                         .timer()

@@ -111,7 +111,7 @@ final class ServerProcess {
         }
         FlagWarnings.tell(config, log);
         logRunning(arguments);
-        WarmUp warmUp = WarmUp.of(config, new SystemClock(), log);
+        WarmUp warmUp = WarmUp.of(config, ScratchMember::start, new SystemClock(), log);
         if (!values.asksToTakeOver()) {
             return serve(config, extensions, warmUp, Inheritance.none(log), null);
         }
@@ -198,6 +198,7 @@ final class ServerProcess {
                                 warmUp.warmth());
                 lifecycle.starting();
 
+                var _ = lifecycle.running().thenAccept(warmUp::memberRuns);
                 var _ = lifecycle.serving().thenRun(WarmUp::describeMessages);
                 HandOver handOver =
                         new HandOver(inherited.sockets(), lifecycle, new SystemClock(), log);

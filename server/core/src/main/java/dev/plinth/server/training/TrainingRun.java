@@ -2,6 +2,7 @@ package dev.plinth.server.training;
 
 import dev.plinth.server.boot.EmbeddedMember;
 import dev.plinth.server.boot.Main;
+import dev.plinth.server.boot.warmup.WarmUp;
 import dev.plinth.server.ports.FreePorts;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.LogLevel;
@@ -126,7 +127,8 @@ public final class TrainingRun {
             }
         }
         // A first start through the real main method, so that the profile covers it and the
-        // warm-up.
+        // first calls of the warm-up. The rest of that would compete with the load.
+        System.setProperty(WarmUp.MILLICORES, "0");
         List<String> command = new ArrayList<>(List.of("server"));
         command.addAll(alone.flags(folder + "/alone", folder, List.of(alone)));
         new Thread(() -> Main.main(command.toArray(String[]::new)), "main").start();

@@ -117,7 +117,8 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
     void up(String launcher, List<String> flags) throws IOException, InterruptedException {
         for (MemberProcess member : members) {
             if (!member.runs()) {
-                member.start(List.of(launcher, "server"), members, flags);
+                // The members share the cores, and each would compile for half a minute.
+                member.start(List.of(launcher, "server", "--warm-up=false"), members, flags);
                 Files.writeString(pidFile(member), Long.toString(member.pid()));
             }
         }

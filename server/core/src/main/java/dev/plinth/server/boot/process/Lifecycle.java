@@ -32,6 +32,7 @@ public final class Lifecycle {
     private final Warmth warmth;
     private final Consumer<SocketLoops> onServing;
     private final CountDownLatch ended = new CountDownLatch(1);
+    private final CompletableFuture<Boolean> running = new CompletableFuture<>();
     private final CompletableFuture<Void> serving = new CompletableFuture<>();
     private final CompletableFuture<Integer> stopped = new CompletableFuture<>();
 
@@ -92,6 +93,11 @@ public final class Lifecycle {
     /** Sets what a standalone server does last if an agent fails. It must not take long. */
     public void beforeHalt(Runnable step) {
         beforeHalt = step;
+    }
+
+    /** Completes when the member's loops run, with whether it is the only voter. */
+    public CompletableFuture<Boolean> running() {
+        return running;
     }
 
     /** Completes when clients are served. Fails if that will never happen. */

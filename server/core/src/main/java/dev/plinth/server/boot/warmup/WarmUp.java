@@ -1,68 +1,127 @@
 package dev.plinth.server.boot.warmup;
 
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
-import dev.plinth.server.clients.gateway.HttpGateway;
+import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.lifecycle.Warmth;
 import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.threads.Scheduling;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.security.GeneralSecurityException;
 import java.time.Duration;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Prepares a new process for its first clients. It needs a tenth of a second of processor time to
- * initialize the classes for a request, and most of a second until the quick compiler has
- * translated their methods. So while the member opens its files and waits for a leader, a {@link
- * ScratchMember} responds to some hundred calls. If this fails, the member starts anyway.
+ * Decides when a new process warms up, and when it counts as warm. If a warm-up fails, the member
+ * goes on without it. Any thread.
+ *
+ * <ol>
+ *   <li>The <em>first calls</em> initialize the classes of a request, and bring their methods to
+ *       the quick compiler. They run while the member opens its files, if a core would be idle.
+ *   <li><em>All calls</em> bring them to the optimizing compiler. They begin once the member runs,
+ *       and use only {@link SpareTime}.
+ * </ol>
  */
 public final class WarmUp {
-    /** How long the warm-up may delay a member that could serve clients. */
-    private static final Duration DELAY_MAX = Duration.ofMillis(500);
+    /**
+     * The CPU time that the process may use, in thousandths of a core. The launcher leaves out this
+     * property if a warm-up is useless, or does not fit into the limits for memory, threads and
+     * files.
+     */
+    public static final String MILLICORES = "plinth.warmUp.millicores";
 
+    /**
+     * With less, only the first calls are made. Nothing can pause the two compilers, so they would
+     * use up a quota, and requests would wait for its next period.
+     */
+    private static final int MILLICORES_MIN = 2000;
+
+    private static final Duration STOP_MAX = Duration.ofMillis(200);
+
+    private interface Calls {
+        void make() throws Exception;
+    }
+
+    /**
+     * @param firstCallsMax how long the first calls may delay a member that could serve clients
+     * @param pause leaves the first moments to the clients that have waited for the member
+     * @param allCallsMax after this, real calls have done the work, or there is no time for it
+     */
+    record Times(Duration firstCallsMax, Duration pause, Duration allCallsMax) {
+        static final Times USUAL =
+                new Times(Duration.ofMillis(500), Duration.ofSeconds(2), Duration.ofMinutes(2));
+    }
+
+    /** Both methods throw {@link InterruptedException} when they are no longer wanted. */
     interface Work {
-        /** Ends early when it is no longer wanted. */
-        void run(BooleanSupplier isWanted) throws StartException, IOException, InterruptedException;
+        void firstCalls(BooleanSupplier isWanted)
+                throws StartException, IOException, InterruptedException;
+
+        void allCalls(boolean isAlone, BooleanSupplier isWanted)
+                throws StartException, IOException, GeneralSecurityException, InterruptedException;
+    }
+
+    /**
+     * @param seemsAlone what the flags say about the cluster
+     */
+    record Plan(boolean hasFirstCalls, boolean hasAllCalls, boolean seemsAlone) {
+        static Plan of(ServerConfig config, @Nullable Integer millicores, boolean isRestart) {
+            if (!config.warmsUp() || millicores == null) {
+                return new Plan(false, false, true);
+            }
+            // A restart keeps two cores busy, with reading the files and compiling the code for
+            // that, and clients are waiting for its end.
+            int cores = Runtime.getRuntime().availableProcessors();
+            return new Plan(
+                    cores >= (isRestart ? 4 : 2),
+                    millicores >= MILLICORES_MIN,
+                    !config.cluster().isExisting()
+                            && config.cluster().initial().urlsByName().size() == 1);
+        }
     }
 
     private final Work work;
-    private final Duration delayMax;
-    private final boolean isWorthwhileAtStart;
+    private final Plan plan;
+    private final Times times;
+    private final Clock clock;
     private final Log log;
-    private final Warmth warmth = Warmth.cold();
-    private final AtomicBoolean hasBegun = new AtomicBoolean();
-    private final CountDownLatch ended = new CountDownLatch(1);
-    private volatile String outcome = "cut short";
+    private final Warmth warmth;
+    private final AtomicBoolean haveAllCallsBegun = new AtomicBoolean();
+    private volatile boolean wantsFirstCalls = true;
+    private volatile boolean isProcessEnding;
+    private volatile @Nullable Future<?> firstCalls;
 
-    WarmUp(Work work, Duration delayMax, boolean isWorthwhileAtStart, Log log) {
+    WarmUp(Work work, Plan plan, Times times, Clock clock, Log log) {
         this.work = work;
-        this.delayMax = delayMax;
-        this.isWorthwhileAtStart = isWorthwhileAtStart;
+        this.plan = plan;
+        this.times = times;
+        this.clock = clock;
         this.log = log;
+        this.warmth = plan.hasAllCalls() ? Warmth.cold() : Warmth.warm();
     }
 
     /** The warm-up of this process. Nothing runs yet. */
-    public static WarmUp of(ServerConfig config, Clock clock, Log log) {
-        // It needs a core that would be idle. A restart keeps two busy, with reading the files and
-        // compiling the code for that, and clients are waiting for its end.
+    public static WarmUp of(
+            ServerConfig config, ScratchHost.Starter members, Clock clock, Log log) {
+        Integer millicores = Integer.getInteger(MILLICORES);
         boolean isRestart = Files.exists(config.identity().dataDir().resolve("member"));
-        boolean hasIdleCore = Runtime.getRuntime().availableProcessors() >= (isRestart ? 4 : 2);
-        WarmUp warmUp =
-                new WarmUp(
-                        isWanted -> callScratchMember(clock, isWanted),
-                        DELAY_MAX,
-                        hasIdleCore,
-                        log);
-        if (!config.warmsUp()) {
-            warmUp.warmth.markWarm();
-        }
-        return warmUp;
+        return new WarmUp(
+                new ScratchWork(config, members, millicores == null ? 0 : millicores, clock),
+                Plan.of(config, millicores, isRestart),
+                Times.USUAL,
+                clock,
+                log);
     }
 
     public Warmth warmth() {
@@ -74,27 +133,115 @@ public final class WarmUp {
      * latest. It needs neither the member's ports nor its files.
      */
     public void runToEnd(Duration limit) {
-        begin();
-        finish(limit);
+        if (beginsAllCalls()) {
+            makeAllCalls(plan.seemsAlone(), limit);
+        }
     }
 
     /** Call this before the member opens its files. */
     public void memberStarts() {
-        if (isWorthwhileAtStart) {
-            begin();
-        } else {
-            warmth.markWarm();
+        if (plan.hasFirstCalls() && !haveAllCallsBegun.get()) {
+            firstCalls = start(() -> work.firstCalls(() -> wantsFirstCalls && !isProcessEnding));
         }
     }
 
-    /** Call this before the member accepts clients. Gives the warm-up a moment to end. */
+    /** Call this before the member accepts clients. Gives the first calls a moment to end. */
     public void beforeServing() {
-        finish(delayMax);
+        Future<?> running = firstCalls;
+        if (running != null) {
+            String outcome = outcome(running, times.firstCallsMax());
+            wantsFirstCalls = false;
+            log.debug("ended the first calls of the warm-up", "outcome", outcome);
+        }
     }
 
-    private void begin() {
-        if (!warmth.isWarm() && hasBegun.compareAndSet(false, true)) {
-            threads().newThread(this::run).start();
+    /** Call this when the member's loops run. The process is warm within two minutes. */
+    public void memberRuns(boolean isAlone) {
+        if (beginsAllCalls()) {
+            try {
+                threads().newThread(() -> makeAllCallsSoon(isAlone)).start();
+            } catch (OutOfMemoryError _) {
+                // The system allows no further thread.
+                warmth.markWarm();
+            }
+        }
+    }
+
+    private boolean beginsAllCalls() {
+        return plan.hasAllCalls() && haveAllCallsBegun.compareAndSet(false, true);
+    }
+
+    private void makeAllCallsSoon(boolean isAlone) {
+        try {
+            Thread.sleep(times.pause());
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+        makeAllCalls(isAlone, times.allCallsMax().minus(times.pause()));
+    }
+
+    /** The work has a thread of its own, so the limit also holds if it hangs. */
+    private void makeAllCalls(boolean isAlone, Duration limit) {
+        long begin = clock.monotonicNanos();
+        Future<?> running =
+                start(() -> work.allCalls(isAlone, () -> !warmth.isWarm() && !isProcessEnding));
+        String outcome = outcome(running, limit);
+        String took = GoDuration.format(clock.monotonicNanos() - begin);
+        log.info("ended the warm-up", "outcome", outcome, "took", took);
+        warmth.markWarm();
+    }
+
+    /**
+     * The result never completes if the process is ending, so nobody acts as if it were warm. The
+     * threads of scratch members inherit the time slice, so requests interrupt them.
+     */
+    private Future<?> start(Calls calls) {
+        CompletableFuture<Void> result = new CompletableFuture<>();
+        Thread thread = threads().newThread(Scheduling.patiently(() -> make(calls, result)));
+        try {
+            Runtime.getRuntime().addShutdownHook(threads().newThread(() -> stop(thread)));
+            thread.start();
+        } catch (IllegalStateException _) {
+            // The process is ending already.
+        } catch (OutOfMemoryError e) {
+            // The system allows no further thread.
+            result.completeExceptionally(e);
+        }
+        return result;
+    }
+
+    private void make(Calls calls, CompletableFuture<Void> result) {
+        try {
+            calls.make();
+            result.complete(null);
+        } catch (Exception | Error e) {
+            if (!isProcessEnding) {
+                result.completeExceptionally(e);
+            }
+        }
+    }
+
+    /** The virtual machine would wait 300 ms for the event loops of a scratch cluster. */
+    private void stop(Thread thread) {
+        isProcessEnding = true;
+        try {
+            boolean _ = thread.isAlive() && thread.join(STOP_MAX);
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private static String outcome(Future<?> calls, Duration limit) {
+        try {
+            var _ = calls.get(limit.toNanos(), TimeUnit.NANOSECONDS);
+            return "complete";
+        } catch (ExecutionException e) {
+            return "failed: " + e.getCause();
+        } catch (TimeoutException _) {
+            return "cut short";
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return "cut short";
         }
     }
 
@@ -113,42 +260,5 @@ public final class WarmUp {
     /** Creates threads for work that only makes the member faster. */
     public static ThreadFactory threads() {
         return Thread.ofPlatform().daemon().name("warm-up").factory();
-    }
-
-    private static void callScratchMember(Clock clock, BooleanSupplier isWanted)
-            throws StartException, IOException, InterruptedException {
-        try (ScratchMember member = new ScratchMember(clock)) {
-            var _ = WarmUpCalls.run(member.start(), threads(), isWanted);
-        }
-        HttpGateway.warmUp();
-    }
-
-    private void run() {
-        try {
-            work.run(() -> !warmth.isWarm());
-            if (!warmth.isWarm()) {
-                outcome = "complete";
-            }
-        } catch (StartException | IOException | RuntimeException | LinkageError e) {
-            outcome = "failed: " + e;
-        } catch (InterruptedException _) {
-            Thread.currentThread().interrupt();
-        } finally {
-            warmth.markWarm();
-            ended.countDown();
-        }
-    }
-
-    private void finish(Duration limit) {
-        if (!hasBegun.get()) {
-            return;
-        }
-        try {
-            boolean _ = ended.await(limit.toNanos(), TimeUnit.NANOSECONDS);
-        } catch (InterruptedException _) {
-            Thread.currentThread().interrupt();
-        }
-        warmth.markWarm();
-        log.debug("ended the warm-up", "outcome", outcome);
     }
 }

@@ -1,5 +1,6 @@
 /**
- * Prepares a new process for its first clients, with calls to a second member that lives in memory.
+ * Gets a new process's code compiled before its clients need it, with calls to scratch members that
+ * live in memory.
  */
 @NullMarked
 package dev.plinth.server.boot.warmup;

@@ -30,10 +30,14 @@ public final class AgentThread implements AgentRunner.Driver {
      * @param onFailure called if the agent throws
      */
     public AgentThread(Agent agent, int spins, FailureHandler onFailure) {
+        this(agent, "", spins, onFailure);
+    }
+
+    AgentThread(Agent agent, String namePrefix, int spins, FailureHandler onFailure) {
         this.agent = agent;
         this.spins = spins;
         this.onFailure = onFailure;
-        this.thread = new Thread(this::run, agent.name());
+        this.thread = new Thread(this::run, namePrefix.concat(agent.name()));
         thread.setDaemon(true);
     }
 

@@ -394,7 +394,8 @@ public final class FlagTable {
         bool(
                 "warm-up",
                 "true",
-                "After a start, get the code compiled with calls to a scratch member in memory.");
+                "After a start, use spare CPU time to get the code optimized, with calls to"
+                        + " scratch members in memory.");
         bool(
                 "fairness",
                 "true",

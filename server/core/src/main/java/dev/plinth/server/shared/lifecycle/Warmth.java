@@ -4,7 +4,7 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Whether a process has finished its warm-up. It turns warm once, within a bounded time after its
- * start, and also if the warm-up fails. Any thread.
+ * member's start, and also if the warm-up fails. Any thread.
  */
 public final class Warmth {
     private final CompletableFuture<Void> warm = new CompletableFuture<>();

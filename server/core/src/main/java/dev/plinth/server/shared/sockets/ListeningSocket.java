@@ -8,6 +8,9 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.ReflectiveChannelFactory;
+import io.netty.channel.ServerChannel;
 import io.netty.channel.unix.UnixChannel;
 import java.io.IOException;
 import java.net.SocketAddress;
@@ -80,6 +83,19 @@ public final class ListeningSocket implements AutoCloseable {
             throw new IOException(String.valueOf(bound.cause().getMessage()), bound.cause());
         }
         return new ListeningSocket(bound.channel(), setup);
+    }
+
+    /** A socket that nobody can connect to. It gets its connections through {@link #serve}. */
+    public static ListeningSocket unbound(
+            EventLoopGroup loops, Class<? extends ServerChannel> type) {
+        Channel channel = new ReflectiveChannelFactory<>(type).newChannel();
+        loops.register(channel).syncUninterruptibly();
+        return new ListeningSocket(channel, new AtomicReference<>(Setup.CLOSE));
+    }
+
+    /** Treats a connection that another socket has just accepted as one of this socket's. */
+    public void serve(Channel connection) throws IOException {
+        Objects.requireNonNull(setup.get()).begin(connection);
     }
 
     /** Accepts the waiting connections and all further ones. */

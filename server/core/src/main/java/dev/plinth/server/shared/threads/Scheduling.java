@@ -77,6 +77,15 @@ public final class Scheduling {
                 });
     }
 
+    /** Whether the optimizing compiler has work; false if the system does not say. */
+    public static boolean isOptimizing() {
+        try {
+            return ThreadPriorities.wantsCore("C2 Compiler");
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
     private static boolean isBusy(String compiler) {
         try {
             return ThreadPriorities.wantsCore(compiler);

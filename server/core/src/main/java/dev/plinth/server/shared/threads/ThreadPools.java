@@ -17,8 +17,17 @@ public final class ThreadPools {
 
     private final RunningParts parts;
     private final int cores;
+    private final String namePrefix;
 
     public ThreadPools(RunningParts parts, int cores) {
+        this(parts, cores, "");
+    }
+
+    /**
+     * @param namePrefix begins the name of each platform thread
+     */
+    public ThreadPools(RunningParts parts, int cores, String namePrefix) {
+        this.namePrefix = namePrefix;
         this.parts = parts;
         this.cores = cores;
     }
@@ -75,7 +84,11 @@ public final class ThreadPools {
                 ending(
                         "timer",
                         new ScheduledThreadPoolExecutor(
-                                1, Thread.ofPlatform().daemon().name("timer").factory()));
+                                1,
+                                Thread.ofPlatform()
+                                        .daemon()
+                                        .name(namePrefix.concat("timer"))
+                                        .factory()));
         // Most of its tasks are cancelled long before they are due.
         timer.setRemoveOnCancelPolicy(true);
         Semaphore longListsAtOnce = new Semaphore(Math.max(1, cores / 2), true);
@@ -88,12 +101,12 @@ public final class ThreadPools {
     }
 
     /** For threads with long work, which requests may interrupt. */
-    private static ThreadFactory patient(String prefix) {
+    private ThreadFactory patient(String prefix) {
         ThreadFactory threads = named(prefix);
         return work -> threads.newThread(Scheduling.patiently(work));
     }
 
-    private static ThreadFactory named(String prefix) {
-        return Thread.ofPlatform().daemon().name(prefix, 0).factory();
+    private ThreadFactory named(String prefix) {
+        return Thread.ofPlatform().daemon().name(namePrefix.concat(prefix), 0).factory();
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.server.shared.config.ConfigRules;
 import dev.plinth.server.shared.config.FlagParser;
 import dev.plinth.server.shared.config.FlagTable;
+import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.observe.LogLevel;
 import dev.plinth.server.shared.observe.LogSink;
@@ -16,15 +17,51 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(60)
 class WarmUpTest {
     private static final Duration FOREVER = Duration.ofDays(1);
+    private static final Duration MOMENT = Duration.ofMillis(1);
+    private static final WarmUp.Plan BOTH = new WarmUp.Plan(true, true, false);
+
+    private record Call(String name, BooleanSupplier isWanted) {}
+
+    private final BlockingQueue<Call> calls = new LinkedBlockingQueue<>();
+    private final CountDownLatch released = new CountDownLatch(1);
+    private volatile @Nullable IOException failure;
+
+    /** Hangs until it is released. */
+    private final WarmUp.Work work =
+            new WarmUp.Work() {
+                @Override
+                public void firstCalls(BooleanSupplier isWanted)
+                        throws IOException, InterruptedException {
+                    run(new Call("first", isWanted));
+                }
+
+                @Override
+                public void allCalls(boolean isAlone, BooleanSupplier isWanted)
+                        throws IOException, InterruptedException {
+                    run(new Call(isAlone ? "alone" : "cluster", isWanted));
+                }
+
+                private void run(Call call) throws IOException, InterruptedException {
+                    calls.add(call);
+                    IOException planned = failure;
+                    if (planned != null) {
+                        throw planned;
+                    }
+                    released.await();
+                }
+            };
 
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
     private final Log log =
@@ -36,66 +73,113 @@ class WarmUpTest {
                                     LogLevel.DEBUG, LogSink.Format.JSON, List.of(out))),
                     "");
 
+    @AfterEach
+    void release() {
+        released.countDown();
+    }
+
     @Test
-    void theMemberWaitsUntilItIsComplete() {
-        WarmUp warmUp = new WarmUp(_ -> {}, FOREVER, true, log);
+    void theMemberServesAfterTheFirstCallsAndIsWarmAfterAll() throws Exception {
+        WarmUp warmUp = warmUp(BOTH, FOREVER);
+        released.countDown();
         warmUp.memberStarts();
         warmUp.beforeServing();
-        assertThat(warmUp.warmth().isWarm()).isTrue();
         assertThat(logged()).contains("\"outcome\":\"complete\"");
+        assertThat(warmUp.warmth().isWarm()).isFalse();
+        warmUp.memberRuns(true);
+        awaitWarm(warmUp);
+        assertThat(calls).extracting(Call::name).containsExactly("first", "alone");
     }
 
     @Test
-    void workThatHangsDelaysTheMemberOnlyUntilTheLimitAndIsToldToStop() throws Exception {
-        CompletableFuture<BooleanSupplier> isWanted = new CompletableFuture<>();
-        CountDownLatch released = new CountDownLatch(1);
-        WarmUp warmUp =
-                new WarmUp(
-                        wanted -> {
-                            isWanted.complete(wanted);
-                            released.await();
-                        },
-                        Duration.ofMillis(1),
-                        true,
-                        log);
+    void firstCallsThatHangDelayTheMemberOnlyUntilTheLimitAndAreToldToStop() throws Exception {
+        WarmUp warmUp = warmUp(BOTH, MOMENT);
         warmUp.memberStarts();
-        try {
-            assertThat(isWanted.get().getAsBoolean()).isTrue();
-            warmUp.beforeServing();
-            assertThat(isWanted.get().getAsBoolean()).isFalse();
-            assertThat(logged()).contains("\"outcome\":\"cut short\"");
-        } finally {
-            released.countDown();
-        }
+        BooleanSupplier isWanted = calls.take().isWanted();
+        assertThat(isWanted.getAsBoolean()).isTrue();
+        warmUp.beforeServing();
+        assertThat(isWanted.getAsBoolean()).isFalse();
+        assertThat(logged()).contains("\"outcome\":\"cut short\"");
     }
 
     @Test
-    void aFailureDoesNotKeepTheMemberFromStarting() {
-        WarmUp warmUp =
-                new WarmUp(
-                        _ -> {
-                            throw new IOException("no files in memory");
-                        },
-                        FOREVER,
-                        false,
-                        log);
-        warmUp.runToEnd(FOREVER);
-        assertThat(warmUp.warmth().isWarm()).isTrue();
+    void aProcessWhoseWarmUpHangsIsWarmAtTheLimit() throws Exception {
+        WarmUp warmUp = warmUp(BOTH, MOMENT);
+        warmUp.memberRuns(false);
+        awaitWarm(warmUp);
+        assertThat(calls.take().isWanted().getAsBoolean()).isFalse();
+        assertThat(logged()).contains("\"outcome\":\"cut short\"");
+    }
+
+    @Test
+    void aFailureIsOnlyLogged() throws Exception {
+        failure = new IOException("no files in memory");
+        WarmUp warmUp = warmUp(BOTH, FOREVER);
+        warmUp.memberStarts();
+        warmUp.beforeServing();
+        warmUp.memberRuns(false);
+        awaitWarm(warmUp);
         assertThat(logged()).contains("failed: java.io.IOException: no files in memory");
     }
 
     @Test
-    void withoutTheFlagTheProcessIsWarmAtOnce() throws Exception {
-        assertThat(warmUp().warmth().isWarm()).isFalse();
-        assertThat(warmUp("--warm-up=false").warmth().isWarm()).isTrue();
+    void aProcessThatHasWarmedUpBeforeItsMemberDoesNotRepeatThat() {
+        WarmUp warmUp = warmUp(BOTH, FOREVER);
+        released.countDown();
+        warmUp.runToEnd(FOREVER);
+        assertThat(warmUp.warmth().isWarm()).isTrue();
+        warmUp.memberStarts();
+        warmUp.beforeServing();
+        warmUp.memberRuns(true);
+        assertThat(calls).extracting(Call::name).containsExactly("cluster");
     }
 
-    private WarmUp warmUp(String... flags) throws Exception {
-        FlagParser parser = new FlagParser(FlagTable.standard());
-        return WarmUp.of(
-                ConfigRules.conclude(parser.parse(List.of(flags)).values()),
-                new SystemClock(),
-                log);
+    @Test
+    void withoutTheFlagTheProcessIsWarmAtOnce() throws Exception {
+        assertThat(warmUp(WarmUp.Plan.of(config(), 2000, false), FOREVER).warmth().isWarm())
+                .isFalse();
+        WarmUp off = warmUp(WarmUp.Plan.of(config("--warm-up=false"), 2000, false), FOREVER);
+        assertThat(off.warmth().isWarm()).isTrue();
+        off.runToEnd(FOREVER);
+        off.memberStarts();
+        off.beforeServing();
+        off.memberRuns(true);
+        assertThat(calls).isEmpty();
+    }
+
+    @Test
+    void itNeedsTheLaunchersConsentAndTwoCores() throws Exception {
+        assertThat(WarmUp.Plan.of(config(), null, false))
+                .isEqualTo(new WarmUp.Plan(false, false, true));
+        assertThat(WarmUp.Plan.of(config(), 1999, false).hasAllCalls()).isFalse();
+        assertThat(WarmUp.Plan.of(config(), 2000, false).hasAllCalls()).isTrue();
+    }
+
+    @Test
+    void theFlagsTellWhetherTheMemberIsAlone() throws Exception {
+        assertThat(WarmUp.Plan.of(config(), 2000, true).seemsAlone()).isTrue();
+        for (String flag :
+                List.of(
+                        "--initial-cluster-state=existing",
+                        "--initial-cluster=default=http://localhost:2380,b=http://localhost:2381")) {
+            assertThat(WarmUp.Plan.of(config(flag), 2000, true).seemsAlone()).isFalse();
+        }
+    }
+
+    private WarmUp warmUp(WarmUp.Plan plan, Duration limit) {
+        return new WarmUp(
+                work, plan, new WarmUp.Times(limit, Duration.ZERO, limit), new SystemClock(), log);
+    }
+
+    private static ServerConfig config(String... flags) throws Exception {
+        return ConfigRules.conclude(
+                new FlagParser(FlagTable.standard()).parse(List.of(flags)).values());
+    }
+
+    private static void awaitWarm(WarmUp warmUp) throws InterruptedException {
+        CountDownLatch warm = new CountDownLatch(1);
+        warmUp.warmth().whenWarm(warm::countDown);
+        warm.await();
     }
 
     private String logged() {

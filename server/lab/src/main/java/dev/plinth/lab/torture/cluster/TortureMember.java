@@ -187,7 +187,9 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     void start(List<TortureMember> cluster, String state, List<String> flags) throws IOException {
         List<String> command = new ArrayList<>(disk == null ? List.of() : disk.entry());
         command.addAll(program.words());
-        List<String> all = new ArrayList<>(program.supported(flags));
+        // A member is killed long before a warm-up would pay.
+        List<String> all = new ArrayList<>(program.supported(List.of("--warm-up=false")));
+        all.addAll(program.supported(flags));
         all.add("--initial-cluster-state=" + state);
         all.add("--listen-metrics-urls=http://127.0.0.1:" + metricsPort());
         if (tls != null) {

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record PeerDialer(
         EventLoopGroup group,
-        Connector connector,
+        Way connector,
         @Nullable ClientTls tls,
         PeerTimeouts timeouts,
         String pathPrefix,
@@ -36,13 +36,19 @@ public record PeerDialer(
     private static final int HEADER_BYTES_MAX = 64 << 10;
     private static final int CHUNK_BYTES_MAX = 64 << 10;
 
+    /** Opens a connection, as {@link Connector#connect} does. */
+    public interface Way {
+        Future<Channel> connect(
+                Endpoint server, boolean isSecure, EventLoop loop, Sockets.SetUp setUp);
+    }
+
     /** Creates a dialer for the ordinary paths. */
     public PeerDialer(
             EventLoopGroup group,
             Connector connector,
             @Nullable ClientTls tls,
             PeerTimeouts timeouts) {
-        this(group, connector, tls, timeouts, "", null);
+        this(group, connector::connect, tls, timeouts, "", null);
     }
 
     /** Creates a dialer for loops on Java's selector that uses no proxy, and default timeouts. */

@@ -1,0 +1,213 @@
+package dev.plinth.server.boot;
+
+import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.EngineOpener;
+import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.formation.NewCluster;
+import dev.plinth.server.boot.warmup.ScratchHost;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.fair.Fairness;
+import dev.plinth.server.clients.listener.ClientListener;
+import dev.plinth.server.clients.listener.ListenerOptions;
+import dev.plinth.server.clients.listener.Router;
+import dev.plinth.server.clients.serving.StoreServices;
+import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.replication.peer.NettyPeerTransport;
+import dev.plinth.server.replication.peer.NetworkMetrics;
+import dev.plinth.server.replication.peer.SnapshotTransfers;
+import dev.plinth.server.replication.peer.endpoints.LeaseEndpoint;
+import dev.plinth.server.replication.peer.endpoints.MemberEndpoints;
+import dev.plinth.server.replication.peer.endpoints.PeerRouter;
+import dev.plinth.server.replication.peer.endpoints.PromotionEndpoint;
+import dev.plinth.server.replication.peer.http.PeerDialer;
+import dev.plinth.server.replication.peer.http.PeerIdentity;
+import dev.plinth.server.replication.peer.http.PeerListener;
+import dev.plinth.server.replication.peer.http.PeerTimeouts;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.LogMetrics;
+import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.shared.tls.ListenerSecurity;
+import dev.plinth.server.shared.tls.PeerSecurity;
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.WalFiles;
+import java.security.SecureRandom;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.UnaryOperator;
+
+/**
+ * Assembles a member for the warm-up. A request meets the same classes as in {@link Assembly},
+ * because code that is compiled for others would be thrown away. It has no extensions, and leaves
+ * the process alone.
+ */
+final class ScratchMember {
+    private final ServerConfig config;
+    private final ScratchHost host;
+    private final Metrics metrics = new Metrics();
+    private final SecureRandom random = new SecureRandom();
+
+    private ScratchMember(ServerConfig config, ScratchHost host) {
+        this.config = config;
+        this.host = host;
+    }
+
+    static ScratchHost.Started start(ServerConfig config, ScratchHost host) throws StartException {
+        return new ScratchMember(config, host).start();
+    }
+
+    private ScratchHost.Started start() throws StartException {
+        MemberAssembly wired = open();
+        Consensus consensus = wired.core().consensus();
+        PeerSecurity security =
+                PeerSecurity.open(
+                        config, InstantSource.system(), random, Runnable::run, host.log());
+        PeerDialer dialer =
+                new PeerDialer(
+                        host.sockets().peerLoop(),
+                        host.network(),
+                        security.dialing(),
+                        PeerTimeouts.DEFAULT,
+                        "",
+                        null);
+        NettyPeerTransport transport = transport(wired, dialer);
+        ConnectedMember member =
+                wired.connect(
+                        new ConnectedMember.Peers(
+                                transport,
+                                dialer,
+                                () -> CompletableFuture.completedStage(Set.of())),
+                        UnaryOperator.identity(),
+                        () -> {});
+        host.parts().onClose("peers", transport);
+        member.share(fairness(member.services()), Fairness.MAIN, host.parts());
+        servePeers(wired.core(), member, transport, security);
+        AtomicBoolean isAnnounced = new AtomicBoolean();
+        member.addMainTasks(() -> isAnnounced.set(true));
+        var _ = member.loops().startOne(member.timers());
+        host.parts().onClose("proposals", consensus);
+        serveClients(wired, member.services());
+        consensus.begin();
+        int ticks = 2 * config.raft().electionTicks();
+        return new ScratchHost.Started(
+                isAnnounced::get, () -> consensus.raftLoop().skipTicks(ticks));
+    }
+
+    private MemberAssembly open() throws StartException {
+        DataDir dir = new DataDir(host.disk(), config.identity().dataDir(), null, host.log());
+        dir.prepare();
+        Engine engine =
+                new EngineOpener(
+                                config,
+                                host.options(),
+                                host.disk(),
+                                host.clock(),
+                                new LogMetrics(metrics),
+                                host.log())
+                        .open(dir, new NewCluster(config).founded(), host.parts());
+        // Agreeing on it would take a few turns of a timer.
+        engine.membership().setClusterVersion(config.compat().minor().concat(".0"), false);
+        Surroundings around =
+                new Surroundings(config, dir, host.disk(), host.clock(), metrics, host.log());
+        return new MemberAssembly(around, engine, host.threads(), random, host.parts(), () -> {});
+    }
+
+    private NettyPeerTransport transport(MemberAssembly wired, PeerDialer dialer) {
+        Engine engine = wired.engine();
+        CompatVersion version = engine.version().current();
+        return new NettyPeerTransport(
+                new PeerIdentity(
+                        engine.membership().localId(),
+                        engine.membership().clusterId(),
+                        version.release(),
+                        WalFiles.form(version),
+                        () -> ListenUrl.texts(config.cluster().advertisePeer())),
+                dialer,
+                wired.core().consensus().receiver(),
+                new SnapshotTransfers(wired.core().states(), 0, host.threads().transfers()),
+                new NetworkMetrics(metrics),
+                host.clock(),
+                host.log());
+    }
+
+    private Fairness fairness(ServiceContext services) {
+        return new Fairness(
+                new Fairness.Settings(
+                        config.clients().isFair(),
+                        config.clients().limits(),
+                        Runtime.getRuntime().availableProcessors(),
+                        config.raft().requestTimeoutNanos(),
+                        () -> -1),
+                services.threads().timer(),
+                host.clock(),
+                metrics);
+    }
+
+    private void servePeers(
+            MemberCore core,
+            ConnectedMember member,
+            NettyPeerTransport transport,
+            PeerSecurity security) {
+        var local = core.consensus().member();
+        PeerRouter router =
+                new PeerRouter(
+                        transport,
+                        core.received(),
+                        new MemberEndpoints(local, host.clock()),
+                        new LeaseEndpoint(local, member.ownLeases()),
+                        new PromotionEndpoint(local, member.members(), _ -> {}),
+                        member.hashEndpoint());
+        int port = config.listeners().peer().getFirst().port();
+        PeerListener listener =
+                PeerListener.start(
+                        host.network().listen(port, host.sockets().peerLoop()),
+                        PeerTimeouts.DEFAULT.readNanos(),
+                        security.listening(),
+                        router,
+                        () -> null);
+        host.parts().onClose("peer listener", listener);
+    }
+
+    private void serveClients(MemberAssembly wired, ServiceContext context) throws StartException {
+        StoreServices services =
+                new StoreServices(
+                        new StoreServices.Store(
+                                context,
+                                wired.watchdog(),
+                                Map.of(),
+                                Map.of(),
+                                UnaryOperator.identity()),
+                        config,
+                        _ -> Meter.NONE,
+                        List.of());
+        var _ = services.startTimers();
+        ListenUrl url = config.listeners().client().getFirst();
+        ListenerSecurity security =
+                ListenerSecurity.open(
+                        config, InstantSource.system(), random, Runnable::run, host.log());
+        ListenerOptions usual = ListenerOptions.DEFAULT;
+        ClientListener listener =
+                ClientListener.start(
+                        host.network().listen(url.port(), host.sockets().group()),
+                        new ListenerOptions(
+                                usual.concurrentStreamsMax(),
+                                usual.keepAliveMinTimeNanos(),
+                                usual.keepAliveIntervalNanos(),
+                                usual.keepAliveTimeoutNanos(),
+                                context.memory(),
+                                config.clients().usesCertificates(),
+                                null),
+                        Router.to(services.destination()),
+                        security.of(url),
+                        /* servesHttp= */ true);
+        host.parts().onClose("client listener", listener);
+    }
+}

@@ -1,0 +1,181 @@
+package dev.plinth.server.boot.warmup;
+
+import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.outbound.Endpoint;
+import dev.plinth.server.outbound.Sockets;
+import dev.plinth.server.replication.peer.http.PeerDialer;
+import dev.plinth.server.shared.sockets.ListeningSocket;
+import io.netty.bootstrap.Bootstrap;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.epoll.EpollChannelOption;
+import io.netty.util.concurrent.Future;
+import io.netty.util.concurrent.Promise;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * TCP connections whose two ends are both in this process. Code that is compiled for another type
+ * of channel would be thrown away at the first real call.
+ *
+ * <p>Its ports are only names. Each connection gets a listening socket of its own on the loopback
+ * device, which exists until that connection has arrived, and closes all others unread. So no other
+ * process can talk to a scratch member. Any thread.
+ */
+public final class PrivateNetwork implements PeerDialer.Way {
+    private static final SocketAddress ANY_PORT =
+            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
+
+    private record Port(ListeningSocket socket, EventLoopGroup loops) {}
+
+    private final SocketLoops sockets;
+    private final Consumer<SocketAddress> onListening;
+    private final Map<Integer, Port> ports = new ConcurrentHashMap<>();
+
+    PrivateNetwork(SocketLoops sockets) {
+        this(sockets, _ -> {});
+    }
+
+    /**
+     * @param onListening learns each address just before this process connects to it
+     */
+    PrivateNetwork(SocketLoops sockets, Consumer<SocketAddress> onListening) {
+        this.sockets = sockets;
+        this.onListening = onListening;
+    }
+
+    /**
+     * Returns the socket that gets the connections to a port.
+     *
+     * @param loops serve these connections
+     */
+    public ListeningSocket listen(int port, EventLoopGroup loops) {
+        ListeningSocket socket = ListeningSocket.unbound(loops, sockets.serverChannel());
+        ports.put(port, new Port(socket, loops));
+        return socket;
+    }
+
+    @Override
+    public Future<Channel> connect(
+            Endpoint server, boolean isSecure, EventLoop loop, Sockets.SetUp setUp) {
+        Port port = ports.get(server.port());
+        if (port == null || !port.socket().channel().isOpen()) {
+            return loop.newFailedFuture(new ConnectException("connection refused"));
+        }
+        return new Attempt(port, loop, setUp).start();
+    }
+
+    /** Makes one connection, and is the first handler of its calling end. */
+    private final class Attempt extends ChannelInboundHandlerAdapter {
+        private final Port port;
+        private final EventLoop loop;
+        private final Sockets.SetUp setUp;
+        private final Promise<Channel> result;
+        private volatile @Nullable SocketAddress callerAddress;
+
+        Attempt(Port port, EventLoop loop, Sockets.SetUp setUp) {
+            this.port = port;
+            this.loop = loop;
+            this.setUp = setUp;
+            this.result = loop.newPromise();
+        }
+
+        Future<Channel> start() {
+            ChannelFuture caller =
+                    new Bootstrap()
+                            .group(loop)
+                            .channel(sockets.socketChannel())
+                            .option(ChannelOption.TCP_NODELAY, true)
+                            .handler(this)
+                            .bind(ANY_PORT);
+            after(caller, this::listenFor);
+            return result;
+        }
+
+        private void listenFor(Channel caller) {
+            callerAddress = caller.localAddress();
+            ChannelFuture bound =
+                    new ServerBootstrap()
+                            .group(loop, port.loops())
+                            .channel(sockets.serverChannel())
+                            .childOption(ChannelOption.TCP_NODELAY, true)
+                            .childHandler(new Accepting())
+                            .bind(ANY_PORT);
+            result.addListener(done -> {
+                if (!done.isSuccess()) {
+                    var _ = caller.close();
+                }
+            });
+            after(
+                    bound,
+                    listener -> {
+                        caller.closeFuture()
+                                .addListener(_ -> {
+                                    var _ = listener.close();
+                                });
+                        onListening.accept(listener.localAddress());
+                        after(caller.connect(listener.localAddress()), _ -> {});
+                    });
+        }
+
+        private void after(ChannelFuture step, Consumer<Channel> next) {
+            step.addListener(_ -> {
+                if (step.isSuccess()) {
+                    next.accept(step.channel());
+                } else {
+                    result.tryFailure(step.cause());
+                }
+            });
+        }
+
+        @Override
+        public void channelActive(ChannelHandlerContext ctx) throws Exception {
+            if (result.setUncancellable() && !result.isDone()) {
+                setUp.addHandlers(ctx.channel());
+                ctx.fireChannelActive();
+                ctx.pipeline().remove(this);
+                result.trySuccess(ctx.channel());
+            }
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            result.tryFailure(cause);
+        }
+
+        private final class Accepting extends ChannelInitializer<Channel> {
+            @Override
+            protected void initChannel(Channel connection) throws IOException {
+                SocketAddress remote = connection.remoteAddress();
+                if (remote != null && remote.equals(callerAddress)) {
+                    var _ = connection.parent().close();
+                    // As for real clients, so that long responses fill the socket.
+                    if (sockets.isNative()) {
+                        connection
+                                .config()
+                                .setOption(
+                                        EpollChannelOption.TCP_NOTSENT_LOWAT,
+                                        SocketLoops.UNSENT_BYTES_MAX);
+                    }
+                    port.socket().serve(connection);
+                } else {
+                    var _ = connection.close();
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,73 @@
+package dev.plinth.server.boot.warmup;
+
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/** The threads of the whole machine that run or wait for a core at this moment. One thread. */
+final class RunQueue implements AutoCloseable {
+    /** As in {@code 0.52 0.58 0.59 2/1190 4711}, where two threads want a core. */
+    private static final int FIELD = 3;
+
+    private final @Nullable RandomAccessFile load;
+    private final int cores;
+    private final byte[] line = new byte[128];
+
+    private RunQueue(@Nullable RandomAccessFile load, int cores) {
+        this.load = load;
+        this.cores = cores;
+    }
+
+    /**
+     * If the system hides these figures, a core always counts as idle.
+     *
+     * @param root contains {@code proc} and {@code sys}
+     */
+    static RunQueue open(Path root) {
+        try {
+            // A list such as 0-3,8.
+            String online = Files.readString(root.resolve("sys/devices/system/cpu/online"));
+            int cores = 0;
+            for (String range : online.strip().split(",", -1)) {
+                String[] ends = range.split("-", -1);
+                cores += Integer.parseInt(ends[ends.length - 1]) - Integer.parseInt(ends[0]) + 1;
+            }
+            return new RunQueue(
+                    new RandomAccessFile(root.resolve("proc/loadavg").toFile(), "r"), cores);
+        } catch (IOException | NumberFormatException _) {
+            return new RunQueue(null, 0);
+        }
+    }
+
+    /** Whether a core would be idle without the calling thread. */
+    boolean hasIdleCore() {
+        if (load == null) {
+            return true;
+        }
+        int length;
+        try {
+            load.seek(0);
+            length = load.read(line);
+        } catch (IOException _) {
+            return true;
+        }
+        int threads = 0;
+        for (int at = 0, field = 0; at < length && line[at] != '/'; at++) {
+            if (line[at] == ' ') {
+                field++;
+            } else if (field == FIELD) {
+                threads = 10 * threads + line[at] - '0';
+            }
+        }
+        return threads <= cores;
+    }
+
+    @Override
+    public void close() throws IOException {
+        if (load != null) {
+            load.close();
+        }
+    }
+}

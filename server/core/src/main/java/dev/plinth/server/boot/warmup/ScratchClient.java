@@ -1,0 +1,198 @@
+package dev.plinth.server.boot.warmup;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.server.outbound.Endpoint;
+import dev.plinth.server.shared.threads.FairReads;
+import dev.plinth.server.shared.tls.ClientTls;
+import dev.plinth.walio.io.Clock;
+import io.grpc.MethodDescriptor;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.EventLoop;
+import io.netty.handler.codec.http2.DefaultHttp2Headers;
+import io.netty.handler.codec.http2.DefaultHttp2HeadersEncoder;
+import io.netty.handler.codec.http2.Http2CodecUtil;
+import io.netty.handler.codec.http2.Http2Error;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.handler.codec.http2.Http2Flags;
+import io.netty.handler.codec.http2.Http2FrameTypes;
+import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.handler.codec.http2.Http2HeadersEncoder;
+import io.netty.util.AsciiString;
+import io.netty.util.concurrent.Future;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A connection to a scratch member, with the frames that etcd's Go client sends. A whole gRPC
+ * client would give the compilers as much work as the server does. This one ignores the server's
+ * windows, so at most 1 MiB may be on its way. One thread.
+ */
+final class ScratchClient implements AutoCloseable {
+    private static final int LIMIT_SECONDS = 30;
+    private static final int READ_BYTES_MIN = 64;
+    private static final int READ_BYTES_MAX = 64 << 10;
+
+    /** Whether a message is compressed, and its length. */
+    private static final int PREFIX_BYTES = 5;
+
+    private static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
+
+    private final Channel channel;
+    private final ScratchResponses responses;
+
+    /** Like Go's, it compresses each text. */
+    private final Http2HeadersEncoder encoder =
+            new DefaultHttp2HeadersEncoder(Http2HeadersEncoder.NEVER_SENSITIVE, true, 64, 0);
+
+    private final Map<String, Http2Headers> headers = new HashMap<>();
+    private @Nullable ByteBuf unsent;
+    private int nextStream = 1;
+
+    private ScratchClient(Channel channel, ScratchResponses responses) {
+        this.channel = channel;
+        this.responses = responses;
+    }
+
+    static ScratchClient connect(
+            PrivateNetwork network,
+            Endpoint member,
+            EventLoop loop,
+            @Nullable ClientTls tls,
+            Clock clock)
+            throws IOException, InterruptedException {
+        ScratchResponses responses = new ScratchResponses();
+        Future<Channel> connecting =
+                network.connect(
+                        member,
+                        tls != null,
+                        loop,
+                        connection -> {
+                            connection
+                                    .config()
+                                    .setRecvByteBufAllocator(
+                                            new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, clock));
+                            if (tls != null) {
+                                tls.secure(connection, member.host(), member.port());
+                            }
+                            connection.pipeline().addLast(responses);
+                        });
+        if (!connecting.await(LIMIT_SECONDS, TimeUnit.SECONDS) || !connecting.isSuccess()) {
+            throw new IOException("cannot connect to a scratch member", connecting.cause());
+        }
+        ScratchClient client = new ScratchClient(connecting.getNow(), responses);
+        ByteBuf preface = Http2CodecUtil.connectionPrefaceBuf();
+        ScratchResponses.openWindows(client.out().writeBytes(preface));
+        client.flush();
+        responses.awaitGreeting();
+        return client;
+    }
+
+    /**
+     * Makes a call with one response, at the next {@link #flush}.
+     *
+     * @param hasDeadline whether to tell the server a time limit
+     */
+    ScratchResponses.Response call(
+            MethodDescriptor<?, ?> method, MessageLite request, boolean hasDeadline)
+            throws IOException {
+        ScratchResponses.Response response = open(method, hasDeadline);
+        send(response.stream(), request, true);
+        return response;
+    }
+
+    /** Begins a call whose requests follow. The result is its first response. */
+    ScratchResponses.Response open(MethodDescriptor<?, ?> method, boolean hasDeadline)
+            throws IOException {
+        int stream = nextStream;
+        // The streams of clients have odd numbers.
+        nextStream += 2;
+        Http2Headers fields =
+                headers.computeIfAbsent(method.getFullMethodName(), ScratchClient::headers);
+        if (hasDeadline) {
+            // Go sends the time that is left, which differs for each call.
+            int micros = LIMIT_SECONDS * 1_000_000 - stream;
+            fields.set(TIMEOUT, AsciiString.of(Integer.toString(micros).concat("u")));
+        } else {
+            fields.remove(TIMEOUT);
+        }
+        ByteBuf out = out();
+        int start = out.writerIndex();
+        ScratchResponses.frame(out, 0, Http2FrameTypes.HEADERS, Http2Flags.END_HEADERS, stream);
+        try {
+            encoder.encodeHeaders(stream, fields, out);
+        } catch (Http2Exception e) {
+            throw new IOException(e);
+        }
+        out.setMedium(start, out.writerIndex() - start - Http2CodecUtil.FRAME_HEADER_LENGTH);
+        return responses.expect(stream, method);
+    }
+
+    private static Http2Headers headers(String method) {
+        Http2Headers fields = new DefaultHttp2Headers(false);
+        String[] texts = {
+            ":method", "POST",
+            ":scheme", "https",
+            ":path", "/".concat(method),
+            ":authority", "127.0.0.1:2379",
+            "content-type", "application/grpc",
+            "user-agent", "grpc-go/1.71.1",
+            "te", "trailers",
+            "grpc-accept-encoding", "gzip",
+            "client-api-version", "3.6"
+        };
+        for (int i = 0; i < texts.length; i += 2) {
+            fields.add(AsciiString.of(texts[i]), AsciiString.of(texts[i + 1]));
+        }
+        return fields;
+    }
+
+    void send(int stream, MessageLite request, boolean isLast) {
+        byte[] message = request.toByteArray();
+        ByteBuf out = out();
+        int sent = 0;
+        for (int prefix = PREFIX_BYTES; prefix > 0 || sent < message.length; prefix = 0) {
+            int room = Http2CodecUtil.DEFAULT_MAX_FRAME_SIZE - prefix;
+            int bytes = Math.min(message.length - sent, room);
+            int flags = isLast && sent + bytes == message.length ? Http2Flags.END_STREAM : 0;
+            ScratchResponses.frame(out, prefix + bytes, Http2FrameTypes.DATA, flags, stream);
+            if (prefix > 0) {
+                out.writeByte(0).writeInt(message.length);
+            }
+            out.writeBytes(message, sent, bytes);
+            sent += bytes;
+        }
+    }
+
+    void cancel(int stream) {
+        responses.forget(stream);
+        ScratchResponses.frame(out(), Integer.BYTES, Http2FrameTypes.RST_STREAM, 0, stream)
+                .writeInt((int) Http2Error.CANCEL.code());
+    }
+
+    private ByteBuf out() {
+        if (unsent == null) {
+            unsent = channel.alloc().ioBuffer();
+        }
+        return unsent;
+    }
+
+    void flush() {
+        if (unsent != null) {
+            var _ = channel.writeAndFlush(unsent);
+            unsent = null;
+        }
+    }
+
+    @Override
+    public void close() {
+        if (unsent != null) {
+            unsent.release();
+            unsent = null;
+        }
+        var _ = channel.close();
+    }
+}

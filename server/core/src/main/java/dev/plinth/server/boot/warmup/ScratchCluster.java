@@ -1,0 +1,297 @@
+package dev.plinth.server.boot.warmup;
+
+import dev.plinth.mvcc.backend.BackendOptions;
+import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.outbound.Endpoint;
+import dev.plinth.server.shared.agent.OwnThreads;
+import dev.plinth.server.shared.config.ConfigException;
+import dev.plinth.server.shared.config.ConfigRules;
+import dev.plinth.server.shared.config.FlagException;
+import dev.plinth.server.shared.config.FlagParser;
+import dev.plinth.server.shared.config.FlagTable;
+import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.shared.observe.LogLevel;
+import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.server.shared.threads.CallThreads;
+import dev.plinth.server.shared.threads.ThreadPools;
+import dev.plinth.server.shared.tls.ClientTls;
+import dev.plinth.server.shared.tls.TlsException;
+import dev.plinth.server.state.storage.EngineOptions;
+import dev.plinth.walio.WalOptions;
+import dev.plinth.walio.WritePath;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.MemoryDisk;
+import dev.plinth.walio.io.OpenFlag;
+import io.netty.channel.EventLoop;
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.StringJoiner;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One or three members whose files are in memory, and which only this process can reach. They share
+ * nothing with the real member but its code. One thread.
+ */
+final class ScratchCluster implements AutoCloseable {
+    /**
+     * What decides which code a member runs.
+     *
+     * @param certificate see {@link ScratchCertificate}; null without TLS
+     * @param flags for each member
+     */
+    record Shape(
+            int members,
+            boolean hasClientTls,
+            boolean hasPeerTls,
+            @Nullable String certificate,
+            List<String> flags) {
+        /** The cheapest one. */
+        static final Shape PLAIN = new Shape(1, false, false, null, List.of());
+
+        /** That of a real member. */
+        static Shape of(ServerConfig real, boolean isAlone) throws GeneralSecurityException {
+            boolean hasClientTls = real.listeners().client().stream().anyMatch(ListenUrl::isSecure);
+            boolean hasPeerTls =
+                    !isAlone && real.listeners().peer().stream().anyMatch(ListenUrl::isSecure);
+            return new Shape(
+                    isAlone ? 1 : 3,
+                    hasClientTls,
+                    hasPeerTls,
+                    hasClientTls || hasPeerTls ? ScratchCertificate.make() : null,
+                    List.of(
+                            "--client-cert-auth="
+                                    + (hasClientTls && real.clients().usesCertificates()),
+                            "--fairness=" + real.clients().isFair(),
+                            "--metrics="
+                                    + (real.clients().hasExtensiveMetrics()
+                                            ? "extensive"
+                                            : "basic")));
+        }
+    }
+
+    /**
+     * How much the clients may write. The log must stay in its first segment, because it would tell
+     * the process's log of another one.
+     */
+    static final int WRITTEN_BYTES_MAX = 3 << 20;
+
+    private static final int SEGMENT_BYTES = 4 << 20;
+    private static final int BUFFER_BYTES = 256 << 10;
+    private static final int DATABASE_BYTES = 1 << 20;
+    private static final Path DESCRIPTORS = Path.of("/proc/self/fd");
+    private static final String THREADS = "warm-up-";
+    private static final int START_POLLS_MAX = 10_000;
+    private static final Duration START_POLL = Duration.ofMillis(5);
+
+    /** Not all kernels allow direct writes to memory. */
+    private static final EngineOptions OPTIONS =
+            new EngineOptions(
+                    WalOptions.defaults()
+                            .withSegmentBytes(SEGMENT_BYTES)
+                            .withBufferBytes(BUFFER_BYTES)
+                            .withWritePath(WritePath.BUFFERED_DSYNC)
+                            .withZeroAhead(false)
+                            .withBackgroundFiller(false),
+                    EngineOptions.SERVER.database().withInitialMapBytes(DATABASE_BYTES),
+                    new BackendOptions(
+                            BackendOptions.DEFAULT.flushIntervalNanos(),
+                            BackendOptions.DEFAULT.flushOperations(),
+                            BUFFER_BYTES,
+                            BackendOptions.DEFAULT.checkpointIntervalNanos(),
+                            BUFFER_BYTES));
+
+    private static final List<String> FLAGS =
+            List.of(
+                    // A member that waits for a core must not lose its leader.
+                    "--election-timeout=10000",
+                    "--snapshot-count=500",
+                    "--snapshot-catchup-bytes=" + BUFFER_BYTES,
+                    "--backend-batch-interval=20ms",
+                    // The first calls are slow, and describing them would only delay the next ones.
+                    "--warning-apply-duration=1h",
+                    "--warning-unary-request-duration=1h");
+
+    private final Shape shape;
+    private final Clock clock;
+    private final Log log =
+            new Log(
+                    new LogSink(
+                            InstantSource.system(),
+                            ZoneOffset.UTC,
+                            new LogSink.Settings(LogLevel.FATAL, LogSink.Format.JSON, List.of())),
+                    "");
+    private final RunningParts parts = new RunningParts(log);
+
+    ScratchCluster(Shape shape, Clock clock) {
+        this.shape = shape;
+        this.clock = clock;
+    }
+
+    /** Starts the members, and connects clients to them in turn. */
+    List<ScratchClient> start(ScratchHost.Starter starter, int clients, Pace pace)
+            throws StartException, IOException, InterruptedException {
+        MemoryDisk disk = new MemoryDisk();
+        parts.onClose("files", disk);
+        Path pem = shape.certificate() == null ? null : store(disk, shape.certificate());
+        ScratchHost host = host(disk);
+        List<ServerConfig> configs = new ArrayList<>();
+        List<ScratchHost.Started> members = new ArrayList<>();
+        for (int member = 0; member < shape.members(); member++) {
+            pace.awaitTurn();
+            configs.add(config(member, pem));
+            members.add(starter.start(configs.getLast(), host));
+        }
+        awaitServing(members, pace);
+        ClientTls tls = shape.hasClientTls() ? clientTls(configs.getFirst()) : null;
+        EventLoop loop = host.sockets().peerLoop();
+        List<ScratchClient> connected = new ArrayList<>();
+        for (int client = 0; client < clients; client++) {
+            pace.awaitTurn();
+            Endpoint member = Endpoint.of(clientUrl(client % shape.members()));
+            connected.add(ScratchClient.connect(host.network(), member, loop, tls, clock));
+            parts.onClose("client", connected.getLast());
+        }
+        return connected;
+    }
+
+    /** Returns a name under which the code for TLS can read the text, until the disk is closed. */
+    private static Path store(MemoryDisk disk, String text) throws IOException {
+        Path path = Path.of("/certificate.pem");
+        try (DiskFile file = disk.open(path, Disk.OWNER_FILE, OpenFlag.WRITE, OpenFlag.CREATE);
+                Arena arena = Arena.ofConfined()) {
+            MemorySegment bytes = arena.allocateFrom(text);
+            file.pwrite(bytes.asSlice(0, text.length()), 0);
+        }
+        long inode = disk.status(path).inode();
+        try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(DESCRIPTORS)) {
+            for (Path descriptor : descriptors) {
+                if (isMemoryFile(descriptor, inode)) {
+                    return descriptor;
+                }
+            }
+        }
+        throw new IOException("the certificate is not in " + DESCRIPTORS);
+    }
+
+    private static boolean isMemoryFile(Path descriptor, long inode) throws IOException {
+        try {
+            return Files.readSymbolicLink(descriptor).toString().startsWith("/memfd:")
+                    && Files.getAttribute(descriptor, "unix:ino").equals(inode);
+        } catch (NoSuchFileException _) {
+            // Another thread has closed it.
+            return false;
+        }
+    }
+
+    private ScratchHost host(Disk disk) {
+        // With more than one loop, calls change threads as in a real member.
+        SocketLoops sockets = SocketLoops.open(2, false, ScratchCluster::renamed);
+        parts.onClose("sockets", sockets);
+        ThreadPools pools = new ThreadPools(parts, 1, THREADS);
+        CallThreads calls = pools.calls();
+        // If a loop fails, calls get no response, which ends the warm-up.
+        OwnThreads agents =
+                new OwnThreads((_, _) -> {}, Runtime.getRuntime().availableProcessors(), THREADS);
+        MemberThreads threads =
+                new MemberThreads(
+                        pools.passwords(), pools.transfers(), () -> calls, agents, sockets.group());
+        return new ScratchHost(
+                disk, OPTIONS, sockets, new PrivateNetwork(sockets), threads, clock, log, parts);
+    }
+
+    private static Runnable renamed(Runnable loop) {
+        return () -> {
+            Thread.currentThread().setName(THREADS + "socket");
+            loop.run();
+        };
+    }
+
+    private ServerConfig config(int member, @Nullable Path pem) {
+        StringJoiner cluster = new StringJoiner(",", "--initial-cluster=", "");
+        for (int each = 0; each < shape.members(); each++) {
+            cluster.add("scratch" + each + "=" + peerUrl(each));
+        }
+        List<String> flags = new ArrayList<>(FLAGS);
+        flags.addAll(shape.flags());
+        flags.addAll(
+                List.of(
+                        "--name=scratch" + member,
+                        "--data-dir=/scratch" + member,
+                        "--listen-client-urls=" + clientUrl(member),
+                        "--advertise-client-urls=" + clientUrl(member),
+                        "--listen-peer-urls=" + peerUrl(member),
+                        "--initial-advertise-peer-urls=" + peerUrl(member),
+                        cluster.toString()));
+        for (String file : List.of("cert-file=", "key-file=", "trusted-ca-file=")) {
+            if (shape.hasClientTls()) {
+                flags.add("--" + file + pem);
+            }
+            if (shape.hasPeerTls()) {
+                flags.add("--peer-" + file + pem);
+            }
+        }
+        try {
+            return ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values());
+        } catch (FlagException | ConfigException e) {
+            throw new IllegalStateException("the scratch member's flags are not valid", e);
+        }
+    }
+
+    private String clientUrl(int member) {
+        return url(shape.hasClientTls(), 1 + 2 * member);
+    }
+
+    private String peerUrl(int member) {
+        return url(shape.hasPeerTls(), 2 + 2 * member);
+    }
+
+    private static String url(boolean isSecure, int port) {
+        return (isSecure ? "https://127.0.0.1:" : "http://127.0.0.1:") + port;
+    }
+
+    private ClientTls clientTls(ServerConfig member) throws StartException {
+        try {
+            return ClientTls.open(member.clients().tls(), InstantSource.system(), log);
+        } catch (TlsException e) {
+            throw new StartException(String.valueOf(e.getMessage()), e);
+        }
+    }
+
+    private void awaitServing(List<ScratchHost.Started> members, Pace pace)
+            throws StartException, InterruptedException {
+        int polls = 0;
+        for (ScratchHost.Started member : members) {
+            while (!member.servesClients().getAsBoolean()) {
+                if (++polls > START_POLLS_MAX) {
+                    throw new StartException("a scratch member does not serve");
+                }
+                pace.awaitTurn();
+                members.getFirst().campaign().run();
+                Thread.sleep(START_POLL);
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        parts.close();
+    }
+}

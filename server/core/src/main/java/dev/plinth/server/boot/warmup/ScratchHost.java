@@ -1,0 +1,40 @@
+package dev.plinth.server.boot.warmup;
+
+import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.state.storage.EngineOptions;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import java.util.function.BooleanSupplier;
+
+/**
+ * What the members of a scratch cluster run on. None of it belongs to the real member.
+ *
+ * @param log discards all lines
+ * @param parts stops the members
+ */
+public record ScratchHost(
+        Disk disk,
+        EngineOptions options,
+        SocketLoops sockets,
+        PrivateNetwork network,
+        MemberThreads threads,
+        Clock clock,
+        Log log,
+        RunningParts parts) {
+    /** Assembles a member of a new cluster from the same parts as a real one. */
+    public interface Starter {
+        Started start(ServerConfig config, ScratchHost host) throws StartException;
+    }
+
+    /**
+     * A running member.
+     *
+     * @param campaign starts an election, unless there is one or a leader
+     */
+    public record Started(BooleanSupplier servesClients, Runnable campaign) {}
+}

@@ -1,0 +1,96 @@
+package dev.plinth.server.boot.warmup;
+
+import com.sun.management.OperatingSystemMXBean;
+import dev.plinth.server.clients.gateway.HttpGateway;
+import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.shared.threads.Scheduling;
+import dev.plinth.walio.io.Clock;
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.SplittableRandom;
+import java.util.function.BooleanSupplier;
+
+/** The work of a {@link WarmUp}: runs a {@link ScratchLoad} against scratch clusters. */
+final class ScratchWork implements WarmUp.Work {
+    /** The virtual machine decides whether to compile a method after 256 calls. */
+    private static final int FIRST_ROUNDS = 200;
+
+    /** The optimizing compiler takes a method after up to 5,000 calls. */
+    private static final int ROUNDS = 6000;
+
+    private static final Duration PAUSE = Duration.ofMillis(2);
+    private static final Duration COMPILER_POLL = Duration.ofMillis(100);
+
+    private final ServerConfig real;
+    private final ScratchHost.Starter starter;
+    private final int millicores;
+    private final Clock clock;
+
+    ScratchWork(ServerConfig real, ScratchHost.Starter starter, int millicores, Clock clock) {
+        this.real = real;
+        this.starter = starter;
+        this.millicores = millicores;
+        this.clock = clock;
+    }
+
+    @Override
+    public void firstCalls(BooleanSupplier isWanted)
+            throws StartException, IOException, InterruptedException {
+        run(ScratchCluster.Shape.PLAIN, FIRST_ROUNDS, () -> require(isWanted));
+        HttpGateway.warmUp();
+    }
+
+    @Override
+    public void allCalls(boolean isAlone, BooleanSupplier isWanted)
+            throws StartException, IOException, GeneralSecurityException, InterruptedException {
+        var system = (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
+        try (RunQueue machine = RunQueue.open(Path.of("/"))) {
+            SpareTime spare =
+                    new SpareTime(
+                            millicores, clock, system::getProcessCpuTime, machine::hasIdleCore);
+            Pace pace =
+                    () -> {
+                        for (require(isWanted); !spare.exists(); require(isWanted)) {
+                            Thread.sleep(PAUSE);
+                        }
+                    };
+            pace.awaitTurn();
+            run(ScratchCluster.Shape.of(real, isAlone), ROUNDS, pace);
+        }
+        while (Scheduling.isOptimizing()) {
+            require(isWanted);
+            Thread.sleep(COMPILER_POLL);
+        }
+    }
+
+    private static void require(BooleanSupplier isWanted) throws InterruptedException {
+        if (!isWanted.getAsBoolean()) {
+            throw new InterruptedException();
+        }
+    }
+
+    /**
+     * Replaces the cluster whenever its log is full. That bounds the memory, and the compilers also
+     * see the branches that only new connections and stores take.
+     */
+    private void run(ScratchCluster.Shape shape, int rounds, Pace pace)
+            throws StartException, IOException, InterruptedException {
+        SplittableRandom random = new SplittableRandom(0);
+        for (int round = 0; round < rounds; ) {
+            try (ScratchCluster cluster = new ScratchCluster(shape, clock)) {
+                ScratchLoad load =
+                        new ScratchLoad(cluster.start(starter, ScratchLoad.CLIENTS, pace), random);
+                for (;
+                        round < rounds && load.writtenBytes() < ScratchCluster.WRITTEN_BYTES_MAX;
+                        round++) {
+                    pace.awaitTurn();
+                    load.round();
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,55 @@
+package dev.plinth.server.boot.warmup;
+
+import dev.plinth.walio.io.Clock;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+
+/**
+ * Tells whether there is CPU time that nobody wants. The machine must have an idle core, and this
+ * process, with its clients and its compilers, must use at most half of what it may.
+ *
+ * <p>A low priority would not do. It does not keep a process from using up its quota, and a starved
+ * thread delays each garbage collection, and so all requests. One thread.
+ */
+final class SpareTime {
+    /** Saving more would allow a burst that exceeds a quota. The kernel counts in 10 ms. */
+    static final long CREDIT_NANOS_MAX = 20_000_000;
+
+    /** A quota forgets what was used in earlier periods. */
+    static final long DEBT_NANOS_MAX = 50_000_000;
+
+    private final int millicores;
+    private final Clock clock;
+    private final LongSupplier usedNanos;
+    private final BooleanSupplier hasIdleCore;
+    private long lastNanos;
+    private long lastUsedNanos;
+    private long creditNanos;
+
+    /**
+     * @param millicores what the process may use
+     * @param usedNanos its CPU time
+     */
+    SpareTime(int millicores, Clock clock, LongSupplier usedNanos, BooleanSupplier hasIdleCore) {
+        this.millicores = millicores;
+        this.clock = clock;
+        this.usedNanos = usedNanos;
+        this.hasIdleCore = hasIdleCore;
+        this.lastNanos = clock.monotonicNanos();
+        this.lastUsedNanos = usedNanos.getAsLong();
+    }
+
+    boolean exists() {
+        long now = clock.monotonicNanos();
+        long used = usedNanos.getAsLong();
+        long earned = (now - lastNanos) / 1000 * millicores / 2;
+        creditNanos =
+                Math.clamp(
+                        creditNanos + earned - (used - lastUsedNanos),
+                        -DEBT_NANOS_MAX,
+                        CREDIT_NANOS_MAX);
+        lastNanos = now;
+        lastUsedNanos = used;
+        return creditNanos > 0 && hasIdleCore.getAsBoolean();
+    }
+}
