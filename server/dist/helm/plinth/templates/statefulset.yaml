@@ -146,7 +146,9 @@ spec:
             {{- range include "plinth.keyspacePorts" . | fromJsonArray }}
             - {name: keyspace-{{ . }}, containerPort: {{ . }}}
             {{- end }}
-          {{- range $probe, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" "/readyz" }}
+          {{- /* A warm voter does not help the clients of the replicas' Service. */}}
+          {{- $ready := ternary "/readyz?prefer_warm" "/readyz" (and (not (empty .Values.waitForWarmUp)) (not $isReplica)) }}
+          {{- range $probe, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" $ready }}
           {{ $probe }}:
             {{- merge (dict "httpGet" (dict "path" $path "port" "metrics")) (get $.Values $probe) | toYaml | nindent 12 }}
             {{- if ne $probe "readinessProbe" }}

@@ -15,6 +15,7 @@ import dev.plinth.server.boot.formation.FirstElection;
 import dev.plinth.server.boot.process.LifeLog;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.boot.process.OldGenerationWatch;
+import dev.plinth.server.boot.process.WarmUpWait;
 import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
@@ -58,6 +59,7 @@ import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Instant;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -204,9 +206,10 @@ final class Assembly {
         RootUser root =
                 new RootUser(consensus.member(), auth, services.passwords(), rootPassword(), log);
         Timers timers = member.timers();
+        WarmUpWait warmUp = warmUpWait(services);
         member.addMainTasks(() -> {
             extensions.announced();
-            ready(root, clients, services, watchdog);
+            warmUp.then(() -> ready(root, clients, services, watchdog));
         });
         // The heap and the compilers serve the keyspaces too.
         LongSupplier operations =
@@ -224,7 +227,9 @@ final class Assembly {
 
         extensions.start(running);
         parts.onClose("client listeners", clients);
-        clients.serveMetrics(new StatusEndpoints(services.state(), metrics, watchdog, log));
+        StatusEndpoints probes = new StatusEndpoints(services.state(), metrics, watchdog, log);
+        probes.failWhile(warmUp::holdsClients);
+        clients.serveMetrics(probes);
         new LifeLog(config, log).serving(engine.membership().localId());
         parts.onClose(
                 "leadership",
@@ -255,6 +260,22 @@ final class Assembly {
                         .schedule(
                                 ports.table()::closeUnclaimed, UNCLAIMED_SECONDS, TimeUnit.SECONDS);
         return wired.files();
+    }
+
+    private WarmUpWait warmUpWait(ServiceContext main) {
+        Executor afterPause =
+                task -> {
+                    Runnable inBackground = () -> main.threads().background().execute(task);
+                    var _ =
+                            main.threads()
+                                    .timer()
+                                    .schedule(
+                                            inBackground,
+                                            WarmUpWait.PAUSE_MILLIS,
+                                            TimeUnit.MILLISECONDS);
+                };
+        return new WarmUpWait(
+                main.state().member(), config.warmUpWaitNanos(), afterPause, clock, log);
     }
 
     private Fairness fairness(ServiceContext main) {

@@ -21,6 +21,8 @@ public final class FakeMember implements LocalMember {
     public volatile long leader = 1;
     public volatile boolean isElecting;
     public volatile boolean learner;
+    public volatile boolean cold;
+    public volatile boolean hasWarmVoter;
     public volatile String serverVersion = "3.7.1";
 
     /** Whether entries are still to be applied. Those who wait for them are in {@link #late}. */
@@ -80,6 +82,16 @@ public final class FakeMember implements LocalMember {
     @Override
     public boolean isLearner() {
         return learner;
+    }
+
+    @Override
+    public boolean isCold() {
+        return cold;
+    }
+
+    @Override
+    public boolean defersToWarmVoter() {
+        return cold && hasWarmVoter;
     }
 
     @Override

@@ -75,6 +75,15 @@ class ChartValuesIT {
     }
 
     @Test
+    void onlyVotersWaitForTheWarmUp() {
+        assertThat(helm("template", "readReplicaCount=1").succeeded().stdout())
+                .doesNotContain("prefer_warm");
+        assertThat(helm("template", "readReplicaCount=1,waitForWarmUp=true").succeeded().stdout())
+                .containsOnlyOnce("path: /readyz?prefer_warm\n")
+                .containsOnlyOnce("path: /readyz\n");
+    }
+
+    @Test
     void openShiftChoosesTheUser() {
         String[] openShift = {"--api-versions", "security.openshift.io/v1"};
         assertThat(helm("template", "replicaCount=3", openShift).succeeded().stdout())

@@ -8,6 +8,7 @@ import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.server.clients.call.ColdMark;
 import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.tools.cli.Command;
@@ -31,6 +32,14 @@ import java.util.concurrent.TimeUnit;
 
 /** The commands {@code endpoint health}, {@code status} and {@code hashkv}. */
 record EndpointCommands(CtlContext context) {
+    private static final Flag WAIT =
+            Flag.duration(
+                    "wait-for-warm-up",
+                    "0s",
+                    "ask again for up to this time, until each endpoint is healthy and has warmed up");
+
+    private static final long RETRY_MILLIS = 250;
+
     Command command() {
         return new Command("endpoint <subcommand>", "Endpoint related commands")
                 .inheritedFlags(List.of(ClusterEndpoints.CLUSTER))
@@ -50,6 +59,7 @@ record EndpointCommands(CtlContext context) {
                                         "health",
                                         "Checks the healthiness of endpoints specified in"
                                                 + " `--endpoints` flag")
+                                .flags(WAIT)
                                 .does(this::health),
                         new Command(
                                         "status",
@@ -67,6 +77,11 @@ record EndpointCommands(CtlContext context) {
         return Deadline.after(flags.nanos("command-timeout"), TimeUnit.NANOSECONDS);
     }
 
+    private static StatusResponse status(EtcdClient client, Deadline deadline) throws CallFailure {
+        return client.call(
+                MaintenanceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance(), deadline);
+    }
+
     // ---------------------------------------------------------------- health
 
     private void health(ParsedFlags flags) throws ToolFailure {
@@ -77,7 +92,7 @@ record EndpointCommands(CtlContext context) {
         BlockingQueue<EndpointHealth> responses = new LinkedBlockingQueue<>();
         for (String endpoint : endpoints) {
             ClientSettings one = settings.withEndpoints(List.of(endpoint));
-            Thread.ofVirtual().start(() -> responses.add(ask(flags, one, endpoint, note)));
+            Thread.ofVirtual().start(() -> responses.add(await(flags, one, endpoint, note)));
         }
         List<EndpointHealth> inOrderOfCompletion = new ArrayList<>();
         try {
@@ -95,6 +110,22 @@ record EndpointCommands(CtlContext context) {
         }
     }
 
+    /** Returns the first healthy response, or the last one in the time of {@link #WAIT}. */
+    private static EndpointHealth await(
+            ParsedFlags flags, ClientSettings settings, String endpoint, MainStoreNote note) {
+        long start = System.nanoTime();
+        EndpointHealth health = ask(flags, settings, endpoint, note);
+        try {
+            while (!health.isHealthy() && System.nanoTime() - start < flags.nanos(WAIT.name())) {
+                Thread.sleep(RETRY_MILLIS);
+                health = ask(flags, settings, endpoint, note);
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+        return health;
+    }
+
     private static EndpointHealth ask(
             ParsedFlags flags, ClientSettings settings, String endpoint, MainStoreNote note) {
         long start = System.nanoTime();
@@ -104,8 +135,14 @@ record EndpointCommands(CtlContext context) {
             requireQuorum(client, deadline);
             long took = System.nanoTime() - start;
             String alarms = alarms(client, deadline);
-            StatusResponse status = note.ask(client, deadline);
+            boolean needsWarmth = flags.nanos(WAIT.name()) > 0;
+            // A member that refuses its status must not pass for warm.
+            StatusResponse status =
+                    needsWarmth ? note.read(status(client, deadline)) : note.ask(client, deadline);
             String errors = alarms.isEmpty() ? shortages(status) : alarms;
+            if (errors.isEmpty() && needsWarmth && ColdMark.isIn(status)) {
+                errors = "the member is still warming up";
+            }
             return new EndpointHealth(endpoint, errors.isEmpty(), took, errors);
         } catch (CallFailure e) {
             return new EndpointHealth(endpoint, false, System.nanoTime() - start, e.text());
@@ -181,12 +218,7 @@ record EndpointCommands(CtlContext context) {
                         failures,
                         (client, endpoint) ->
                                 new EndpointStatus(
-                                        endpoint,
-                                        note.read(
-                                                client.call(
-                                                        MaintenanceGrpc.getStatusMethod(),
-                                                        StatusRequest.getDefaultInstance(),
-                                                        deadline(flags)))));
+                                        endpoint, note.read(status(client, deadline(flags)))));
         // If every server failed, people do not need an empty table, but programs expect a list.
         if (!responses.isEmpty() || failures.isEmpty() || !printer.isForPeople()) {
             printer.endpointStatus(responses);

@@ -21,6 +21,7 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.ColdMark;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.clients.call.UnaryCall;
@@ -187,6 +188,9 @@ final class MaintenanceService {
             response.addErrors(Obstacle.ERROR_PREFIX + shortage.text());
         }
         state.others().addTo(response);
+        if (member.isCold()) {
+            ColdMark.addTo(response);
+        }
         call.respond(store.currentRevision(), ResponseBody.of(response.build()));
     }
 

@@ -34,9 +34,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The fixed paths: health, liveness, readiness, version, metrics. Nothing here blocks. */
@@ -61,6 +63,17 @@ public final class StatusEndpoints {
 
     /** One tenant's trouble must not take the member away from all others. */
     private static final String KEYSPACES = "keyspaces";
+
+    /** Whether the process has warmed up. It only runs if its path is requested. */
+    private static final String WARM = "warm";
+
+    /**
+     * Whether the member is warm, or no warm voter could serve instead. It runs if the request has
+     * this parameter, which older releases ignore, and while clients have to wait for the warm-up.
+     */
+    private static final String PREFER_WARM = "prefer_warm";
+
+    private static final String WARMING_UP = "the process is still warming up";
 
     private static final List<String> READY_CHECKS =
             List.of("data_corruption", "serializable_read", "linearizable_read", "non_learner");
@@ -91,6 +104,7 @@ public final class StatusEndpoints {
     private final HealthMetrics health;
     private final Log log;
     private volatile UnaryOperator<String> metricsFilter = UnaryOperator.identity();
+    private volatile BooleanSupplier holdsClients = () -> false;
 
     public StatusEndpoints(MemberState state, Metrics metrics, DiskWatchdog watchdog, Log log) {
         this.log = log;
@@ -110,6 +124,11 @@ public final class StatusEndpoints {
         metricsFilter = filter;
     }
 
+    /** Sets what tells whether the client ports wait for the warm-up, so that it is not ready. */
+    public void failWhile(BooleanSupplier waitsForWarmUp) {
+        holdsClients = waitsForWarmUp;
+    }
+
     /** Responds and returns true if the path is one of these. */
     public boolean handle(
             HttpMethod method,
@@ -123,7 +142,7 @@ public final class StatusEndpoints {
             case VERSION -> onlyGet(method, response, () -> version(response));
             case METRICS -> metrics(uri.parameters(), headers, response);
             case LIVEZ, READYZ -> {
-                List<String> checks = checks(path);
+                List<String> checks = checks(path, uri.parameters());
                 if (checks == null) {
                     return false;
                 }
@@ -172,6 +191,10 @@ public final class StatusEndpoints {
         if (!serializable && !member.expectsLeader() && member.damage() == null) {
             log.warn("serving /health false; no leader");
             unhealthy(response, "RAFT NO LEADER");
+            return;
+        }
+        if (!serializable && holdsClients.getAsBoolean()) {
+            unhealthy(response, "WARMING UP");
             return;
         }
         // Liveness probes ask with these parameters, and a restart makes no room.
@@ -292,14 +315,17 @@ public final class StatusEndpoints {
     }
 
     /** The checks that a path asks for; null if it names an unknown one. */
-    private static @Nullable List<String> checks(String path) {
+    private @Nullable List<String> checks(String path, Map<String, List<String>> parameters) {
         List<String> all;
         String rest;
         if (path.startsWith(LIVEZ)) {
             all = LIVE_CHECKS;
             rest = path.substring(LIVEZ.length());
         } else if (path.startsWith(READYZ)) {
-            all = READY_CHECKS;
+            all =
+                    parameters.containsKey(PREFER_WARM) || holdsClients.getAsBoolean()
+                            ? Stream.concat(READY_CHECKS.stream(), Stream.of(PREFER_WARM)).toList()
+                            : READY_CHECKS;
             rest = path.substring(READYZ.length());
         } else {
             return null;
@@ -311,7 +337,7 @@ public final class StatusEndpoints {
         if (path.equals(LIVEZ + "/" + DISK_STALL)) {
             return List.of(DISK_STALL);
         }
-        if (path.equals(READYZ + "/" + ROOM) || path.equals(READYZ + "/" + KEYSPACES)) {
+        if (path.equals(READYZ + "/" + name) && List.of(ROOM, KEYSPACES, WARM).contains(name)) {
             return List.of(name);
         }
         return rest.startsWith("/") && all.contains(name) ? List.of(name) : null;
@@ -373,6 +399,8 @@ public final class StatusEndpoints {
                                     ? "alarm activated: NOSPACE"
                                     : text(Obstacle.shortagesOf(state)));
             case KEYSPACES -> result.accept(keyspaceTrouble());
+            case WARM -> result.accept(member.isCold() ? WARMING_UP : null);
+            case PREFER_WARM -> result.accept(member.defersToWarmVoter() ? WARMING_UP : null);
             case "non_learner" ->
                     result.accept(servesAllCalls() ? null : "not supported for learner");
             default -> throw new IllegalStateException(check);
@@ -394,6 +422,9 @@ public final class StatusEndpoints {
         private final HttpResponder response;
         private boolean failed;
 
+        /** A warm-up is part of every start, so it is no error for the log. */
+        private boolean isError;
+
         Report(String path, List<String> checks, boolean verbose, HttpResponder response) {
             this.path = path;
             this.missing = new AtomicInteger(checks.size());
@@ -410,6 +441,7 @@ public final class StatusEndpoints {
         void add(String check, @Nullable String failure) {
             synchronized (lines) {
                 failed |= failure != null;
+                isError |= failure != null && !failure.equals(WARMING_UP);
                 lines.add(
                         failure == null
                                 ? "[+]" + check + " ok\n"
@@ -423,11 +455,13 @@ public final class StatusEndpoints {
         void send() {
             String text;
             boolean bad;
+            boolean logs;
             synchronized (lines) {
                 bad = failed;
+                logs = isError;
                 text = bad || verbose ? String.join("", lines) : "";
             }
-            if (bad) {
+            if (logs) {
                 log.error(
                         "Health check error",
                         "path",

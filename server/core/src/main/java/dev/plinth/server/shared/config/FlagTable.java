@@ -396,6 +396,11 @@ public final class FlagTable {
                 "true",
                 "After a start, use spare CPU time to get the code optimized, with calls to"
                         + " scratch members in memory.");
+        time(
+                "wait-for-warm-up",
+                "0s",
+                "Accept no clients for up to this time after a start, while this member warms up"
+                        + " and a warm voter is connected. Only for clients with several endpoints.");
         bool(
                 "fairness",
                 "true",

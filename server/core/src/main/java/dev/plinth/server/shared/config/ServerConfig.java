@@ -41,6 +41,11 @@ public record ServerConfig(
         return flags.bool("warm-up");
     }
 
+    /** How long a cold member may leave its clients to a warm one. */
+    public long warmUpWaitNanos() {
+        return flags.nanos("wait-for-warm-up");
+    }
+
     /** Returns these settings with other initial members and another cluster token. */
     public ServerConfig withInitial(InitialCluster initial, String token) {
         return with(initial, token, cluster.forceNewCluster());

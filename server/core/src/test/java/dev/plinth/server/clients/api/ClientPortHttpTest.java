@@ -2,6 +2,10 @@ package dev.plinth.server.clients.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.StatusRequest;
+import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.server.clients.call.ColdMark;
 import dev.plinth.server.testing.FakeMember;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -125,6 +129,27 @@ final class ClientPortHttpTest extends OpenClientPort {
     void joiningMemberIsNotReadyBeforeItKnowsThatItVotes() throws Exception {
         member.members = List.of(FakeMember.member(2, false));
         assertThat(send("GET", "/readyz", "").body()).contains("[-]non_learner failed");
+    }
+
+    @Test
+    void onlyTheProbesThatAskForItFailDuringTheWarmUp() throws Exception {
+        member.cold = true;
+        assertThat(send("GET", "/readyz/warm", "").body()).contains("[-]warm failed");
+        assertThat(send("GET", "/readyz?prefer_warm", "").statusCode()).isEqualTo(200);
+        member.hasWarmVoter = true;
+        assertThat(send("GET", "/readyz?prefer_warm", "").body()).contains("[-]prefer_warm failed");
+        for (String path : List.of("/readyz", "/livez", "/livez?prefer_warm", "/health")) {
+            assertThat(send("GET", path, "").statusCode()).as(path).isEqualTo(200);
+        }
+        assertThat(ColdMark.isIn(status())).isTrue();
+        member.cold = false;
+        assertThat(send("GET", "/readyz/warm", "").statusCode()).isEqualTo(200);
+        assertThat(send("GET", "/readyz?prefer_warm", "").statusCode()).isEqualTo(200);
+        assertThat(ColdMark.isIn(status())).isFalse();
+    }
+
+    private StatusResponse status() {
+        return MaintenanceGrpc.newBlockingStub(channel).status(StatusRequest.getDefaultInstance());
     }
 
     @Test

@@ -1,0 +1,73 @@
+package dev.plinth.server.boot.process;
+
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.shared.observe.Log;
+import dev.plinth.walio.io.Clock;
+import java.util.concurrent.Executor;
+
+/**
+ * Keeps a cold member from accepting clients while a warm voter can serve them, for {@code
+ * --wait-for-warm-up}. The member votes and stores entries meanwhile.
+ */
+public final class WarmUpWait {
+    /** The time between two looks. */
+    public static final long PAUSE_MILLIS = 50;
+
+    private final LocalMember member;
+    private final long limitNanos;
+    private final Executor afterPause;
+    private final Clock clock;
+    private final Log log;
+    private volatile boolean isOver;
+
+    /**
+     * @param limitNanos the longest wait; 0 for none
+     * @param afterPause runs a task after {@link #PAUSE_MILLIS}, on a thread that may block
+     */
+    public WarmUpWait(
+            LocalMember member, long limitNanos, Executor afterPause, Clock clock, Log log) {
+        this.member = member;
+        this.limitNanos = limitNanos;
+        this.afterPause = afterPause;
+        this.clock = clock;
+        this.log = log;
+        this.isOver = limitNanos <= 0;
+    }
+
+    /** Whether clients wait for the warm-up, or will once there is a quorum. Any thread. */
+    public boolean holdsClients() {
+        return !isOver && member.defersToWarmVoter();
+    }
+
+    /** Runs the action when the wait is over, which is usually at once. Call this once. */
+    public void then(Runnable serve) {
+        if (holdsClients()) {
+            log.info(
+                    "accepting no clients until this member is warm",
+                    "wait-for-warm-up",
+                    GoDuration.format(limitNanos));
+            look(clock.monotonicNanos(), serve);
+        } else {
+            isOver = true;
+            serve.run();
+        }
+    }
+
+    private void look(long startNanos, Runnable serve) {
+        long waited = clock.monotonicNanos() - startNanos;
+        if (waited < limitNanos && holdsClients()) {
+            afterPause.execute(() -> look(startNanos, serve));
+            return;
+        }
+        isOver = true;
+        String reason = waited < limitNanos ? "no warm voter is connected" : "the time is over";
+        log.info(
+                "stopped waiting for the warm-up",
+                "reason",
+                member.isCold() ? reason : "it has ended",
+                "took",
+                GoDuration.format(waited));
+        serve.run();
+    }
+}
