@@ -48,6 +48,16 @@ record CtlContext(
         run(flags, false, work);
     }
 
+    /** The same for a command that runs until a signal ends it, and has nothing to release. */
+    void endless(ParsedFlags flags, Work work) throws ToolFailure {
+        streaming(
+                flags,
+                session -> {
+                    signals.endAtOnce();
+                    work.run(session);
+                });
+    }
+
     /** The same as {@link #connected} if {@code isBrief}, or else as {@link #streaming}. */
     void run(ParsedFlags flags, boolean isBrief, Work work) throws ToolFailure {
         try (CtlSession session = connect(flags, isBrief)) {

@@ -11,6 +11,13 @@ public interface EndSignals {
      */
     Registration onEnd(Runnable release);
 
+    /**
+     * From now on, a signal ends the process at once, without any cleaning up. A command that runs
+     * until it gets one calls this after it has asked for passwords. It must not call {@link
+     * #onEnd} then.
+     */
+    default void endAtOnce() {}
+
     interface Registration extends AutoCloseable {
         @Override
         void close();

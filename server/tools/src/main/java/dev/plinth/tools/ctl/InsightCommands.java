@@ -109,6 +109,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
     public void run(ParsedFlags flags) throws ToolFailure, CommandFailure {
         Console console = context.console();
         ClientSettings settings = context.settings(flags);
+        context.signals().endAtOnce();
         switch (flags.command().name()) {
             case "du" -> new Du(flags, console).run(settings, context.directory());
             case "top" ->

@@ -127,6 +127,7 @@ record LeaseCommands(CtlContext context) {
                     if (flags.isOn("once")) {
                         orBadConnection(() -> renewOnce(session, lease));
                     } else {
+                        context.signals().endAtOnce();
                         renewForEver(session, lease);
                         session.printer().leaseEnded(lease);
                     }

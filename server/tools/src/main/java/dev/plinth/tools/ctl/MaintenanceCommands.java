@@ -91,6 +91,7 @@ record MaintenanceCommands(CtlContext context) {
     private void runDefrag(ParsedFlags flags) throws ToolFailure {
         ClientSettings settings = context.settings(flags);
         context.output(flags); // refuses an unknown --write-out, though no result uses it
+        context.signals().endAtOnce();
         boolean isFailed = false;
         MainStoreNote note = new MainStoreNote();
         for (String endpoint : ClusterEndpoints.of(flags, settings)) {

@@ -92,6 +92,7 @@ record MirrorCommand(CtlContext context) {
                 flags,
                 session -> {
                     try (EtcdClient destination = destination(endpoint, flags, session)) {
+                        context.signals().endAtOnce();
                         new Mirror(session, destination, flags).run();
                     }
                 });

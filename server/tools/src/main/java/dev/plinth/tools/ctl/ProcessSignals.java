@@ -1,6 +1,14 @@
 package dev.plinth.tools.ctl;
 
-/** Runs callbacks when a signal ends this process. It uses the virtual machine's shutdown hooks. */
+import dev.plinth.walio.io.BlockedOutput;
+import java.lang.reflect.Constructor;
+import java.lang.reflect.Method;
+import java.util.List;
+
+/**
+ * The signals of this process. Even {@link Runtime#halt} waits for up to 300 ms while a thread is
+ * in a system call, as that of a connection always is. So both ways to end here avoid the JVM's.
+ */
 final class ProcessSignals implements EndSignals {
     @Override
     public Registration onEnd(Runnable release) {
@@ -9,10 +17,13 @@ final class ProcessSignals implements EndSignals {
                         () -> {
                             release.run();
                             // Otherwise, the exit code would be 128 plus the signal's number.
-                            Runtime.getRuntime().halt(0);
+                            BlockedOutput.exit(0);
                         },
                         "end");
         Runtime.getRuntime().addShutdownHook(hook);
+        // The first call of the C library takes about as long as the JVM would wait. This one has
+        // no effect, and pays for that now.
+        Thread.ofPlatform().daemon().name("link").start(BlockedOutput::exists);
         return () -> {
             try {
                 Runtime.getRuntime().removeShutdownHook(hook);
@@ -20,5 +31,30 @@ final class ProcessSignals implements EndSignals {
                 // The process is already ending, so the hook runs anyway.
             }
         };
+    }
+
+    /**
+     * Restores the signals' default action. The JDK leaves one alone that the process has inherited
+     * as ignored.
+     */
+    @Override
+    public void endAtOnce() {
+        if (ProcessHandle.current().pid() == 1) {
+            // The kernel drops a signal to a container's first process unless that handles it.
+            return;
+        }
+        // javac warns of every direct use, and a call of the C library costs more time to link.
+        try {
+            Class<?> signal = Class.forName("sun.misc.Signal");
+            Class<?> handler = Class.forName("sun.misc.SignalHandler");
+            Constructor<?> named = signal.getConstructor(String.class);
+            Method handle = signal.getMethod("handle", signal, handler);
+            Object byDefault = handler.getField("SIG_DFL").get(null);
+            for (String name : List.of("TERM", "INT", "HUP")) {
+                var _ = handle.invoke(null, named.newInstance(name), byDefault);
+            }
+        } catch (ReflectiveOperationException _) {
+            // The JVM's handlers end the process too, only later.
+        }
     }
 }

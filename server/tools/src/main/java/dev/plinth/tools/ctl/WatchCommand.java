@@ -41,12 +41,12 @@ record WatchCommand(CtlContext context) {
 
     private void run(ParsedFlags flags) throws ToolFailure {
         if (flags.isOn("interactive")) {
-            context.streaming(flags, this::interactive);
+            context.endless(flags, this::interactive);
             return;
         }
         WatchWords words = WatchWords.of(flags, context.environment());
         WatchCreateRequest request = request(flags, words.keys());
-        context.streaming(flags, session -> watch(session, request, words.program()));
+        context.endless(flags, session -> watch(session, request, words.program()));
     }
 
     private static WatchCreateRequest request(ParsedFlags flags, List<String> keys)

@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.tools.ctl.CtlTool;
 import dev.plinth.tools.text.Console;
+import dev.plinth.walio.peers.Launcher;
 import dev.plinth.walio.peers.Peers;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -25,6 +27,8 @@ class SignalledCommandsIT {
 
     /** A mistake shows long before so many reads are answered. */
     private static final int READS = 50;
+
+    private static final int SIGTERM = 15;
 
     private final String client = "127.0.0.1:" + LoopbackPorts.free();
 
@@ -76,6 +80,33 @@ class SignalledCommandsIT {
             assertThat(keys("name/")).isEmpty();
             signal.interrupt();
             signal.join();
+        }
+    }
+
+    /** The JVM's own handler would delay the end by 300 ms. */
+    @Test
+    void watchLeavesSignalsToTheKernel() throws Exception {
+        try (TestServer _ = etcd()) {
+            assertThat(ctl("put", "key", "value").await(LIMIT_NANOS)).isZero();
+            Process watch =
+                    new ProcessBuilder(
+                                    Launcher.program().toString(),
+                                    "ctl",
+                                    "--endpoints=" + client,
+                                    "watch",
+                                    "--rev=1",
+                                    "key")
+                            .start();
+            try {
+                assertThat(watch.inputReader(StandardCharsets.UTF_8).readLine()).isEqualTo("PUT");
+                String status = Files.readString(Path.of("/proc/" + watch.pid() + "/status"));
+                String caught = status.replaceFirst("(?s).*SigCgt:\\s+(\\w+).*", "$1");
+                assertThat(Long.parseUnsignedLong(caught, 16) & (1L << (SIGTERM - 1))).isZero();
+                watch.destroy();
+                assertThat(watch.waitFor()).isEqualTo(128 + SIGTERM);
+            } finally {
+                watch.destroyForcibly();
+            }
         }
     }
 
