@@ -2,7 +2,7 @@
 //
 // It prints "started" when its connections are open. At the end it prints a line with the number of calls, the
 // seconds that they took, and their p50 and p99 in milliseconds, and a line with their p99.9. The first failed call ends
-// it with exit code 1.
+// it with exit code 1. With -steady it goes on, and a third line has the longest call and the number of failed ones.
 package main
 
 import (
@@ -12,7 +12,9 @@ import (
 	"crypto/x509"
 	"flag"
 	"fmt"
+	"io"
 	"log"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -44,7 +46,21 @@ var (
 	rate      = flag.Int("rate", 0, "calls per second; 0 for as many as possible")
 	seconds   = flag.Int("seconds", 2, "how long to call, except for fill")
 	size      = flag.Int("size", 4096, "bytes of a value")
+	steady    = flag.Bool("steady", false, "with -rate: call until the input ends, count failures, and time calls from when they were due")
 )
+
+// What the clients of a run share.
+type progress struct {
+	start   time.Time
+	end     atomic.Pointer[time.Time] // nil while it is unknown
+	numbers atomic.Int64
+	failed  atomic.Int64
+}
+
+func (p *progress) isOver(due time.Time) bool {
+	end := p.end.Load()
+	return end != nil && due.After(*end)
+}
 
 // A call makes the request with this number. Each client has a call of its own.
 type call func(ctx context.Context, number int) error
@@ -151,22 +167,28 @@ func repeat(ctx context.Context, each call) {
 }
 
 // Makes calls until the work is done, and returns how long each one took.
-func run(ctx context.Context, each call, start time.Time, numbers *atomic.Int64) (times []time.Duration) {
-	end := start.Add(time.Duration(*seconds) * time.Second)
+func run(ctx context.Context, each call, p *progress) (times []time.Duration) {
 	for {
-		number := int(numbers.Add(1) - 1)
+		number := int(p.numbers.Add(1) - 1)
 		due := time.Now()
 		if *rate > 0 {
-			due = start.Add(time.Duration(number) * time.Second / time.Duration(*rate))
+			due = p.start.Add(time.Duration(number) * time.Second / time.Duration(*rate))
 		}
-		if *work == "fill" && number >= keys || *work != "fill" && due.After(end) {
+		if *work == "fill" && number >= keys || *work != "fill" && p.isOver(due) {
 			return times
 		}
 		// Go's timers are late by up to a millisecond, which is not the server's time.
 		time.Sleep(time.Until(due))
 		sent := time.Now()
+		if *steady {
+			// A call that finds all clients busy has waited for the server too.
+			sent = due
+		}
 		if err := each(ctx, number); err != nil {
-			log.Fatalf("a call failed: %v", err)
+			if !*steady {
+				log.Fatalf("a call failed: %v", err)
+			}
+			p.failed.Add(1)
 		}
 		times = append(times, time.Since(sent))
 	}
@@ -176,7 +198,11 @@ func main() {
 	log.SetFlags(0)
 	log.SetPrefix("go-load: ")
 	flag.Parse()
-	time.AfterFunc(time.Duration(*seconds)*time.Second+patience, func() { log.Fatal("the servers do not respond") })
+	if *steady && *rate == 0 {
+		log.Fatal("-steady needs -rate")
+	}
+	length := time.Duration(*seconds) * time.Second
+	givingUp := time.AfterFunc(length+patience, func() { log.Fatal("the servers do not respond") })
 	ctx := context.Background()
 	client := connect()
 	for i := 0; i < *watchers; i++ {
@@ -189,22 +215,36 @@ func main() {
 	}
 
 	fmt.Println("started")
-	start := time.Now()
-	var numbers atomic.Int64
+	p := &progress{start: time.Now()}
+	if *steady {
+		givingUp.Stop()
+		go func() {
+			io.Copy(io.Discard, os.Stdin)
+			end := time.Now()
+			p.end.Store(&end)
+			givingUp.Reset(patience)
+		}()
+	} else {
+		end := p.start.Add(length)
+		p.end.Store(&end)
+	}
 	var running sync.WaitGroup
 	times := make([][]time.Duration, *clients)
 	for i := range times {
 		running.Add(1)
 		go func(i int) {
 			defer running.Done()
-			times[i] = run(ctx, newCall(client, i, string(value)), start, &numbers)
+			times[i] = run(ctx, newCall(client, i, string(value)), p)
 		}(i)
 	}
 	running.Wait()
-	elapsed := time.Since(start)
+	elapsed := time.Since(p.start)
 
 	all := slices.Concat(times...)
 	slices.Sort(all)
 	millisAt := func(permille int) float64 { return all[len(all)*permille/1000].Seconds() * 1000 }
 	fmt.Printf("%d %.6f %.4f %.4f\n%.4f\n", len(all), elapsed.Seconds(), millisAt(500), millisAt(990), millisAt(999))
+	if *steady {
+		fmt.Printf("%.4f %d\n", slices.Max(all).Seconds()*1000, p.failed.Load())
+	}
 }

@@ -2,6 +2,7 @@ package dev.plinth.lab.bench;
 
 import dev.plinth.lab.compare.PeerCommands;
 import dev.plinth.lab.keyspaces.KeyspacesCommand;
+import dev.plinth.lab.restarts.RestartsCommand;
 import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
@@ -60,6 +61,7 @@ public final class BenchTool {
                 new StoreCommand(context, new LinuxDisk()).command());
         return root.add(PeerCommands.of(console))
                 .add(KeyspacesCommand.command(console))
+                .add(RestartsCommand.command(console))
                 .add(
                         new CompletionCommand(root, console).command(),
                         new ManualCommand(root, console).command(),

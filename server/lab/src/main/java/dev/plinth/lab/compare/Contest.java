@@ -35,7 +35,7 @@ public final class Contest {
         this(flags, Conditions.IDEAL);
     }
 
-    Contest(ParsedFlags flags, Conditions conditions) throws CommandFailure {
+    public Contest(ParsedFlags flags, Conditions conditions) throws CommandFailure {
         this.conditions = conditions;
         peers = commands(flags, PEER);
         folder = flags.path(DIR.name());
@@ -71,7 +71,7 @@ public final class Contest {
     }
 
     /** Adds a flag to the commands that do not have it. */
-    void addUnlessGiven(String flag, Object value) {
+    public void addUnlessGiven(String flag, Object value) {
         peers.replaceAll((_, command) ->
                 command.contains(flag) ? command : command + " " + flag + "=" + value);
     }
@@ -91,6 +91,11 @@ public final class Contest {
         return List.copyOf(peers.keySet());
     }
 
+    /** The command that starts a member of this server. */
+    public String command(String name) {
+        return peers.getOrDefault(name, "");
+    }
+
     /** Starts all servers without data. */
     Running start(int members) throws IOException, InterruptedException {
         return start(names(), members);
@@ -103,11 +108,15 @@ public final class Contest {
         Running running = new Running(data, new ArrayList<>());
         try {
             for (String name : names) {
-                String command = peers.getOrDefault(name, "");
                 running.peers()
                         .add(
                                 PeerCluster.start(
-                                        name, command, data, members, conditions, hasOwnHosts));
+                                        name,
+                                        command(name),
+                                        data,
+                                        members,
+                                        conditions,
+                                        hasOwnHosts));
             }
             return running;
         } catch (IOException | InterruptedException | RuntimeException e) {

@@ -22,11 +22,12 @@ import java.util.Objects;
  * @param valueBytes size of a value, unless a load has its own
  * @param isNice whether it runs at the lowest priority
  */
-record GoLoad(Path program, int valueBytes, boolean isNice) {
-    static final Flag PROGRAM =
+public record GoLoad(Path program, int valueBytes, boolean isNice) {
+    public static final Flag PROGRAM =
             Flag.text("go-load", ".peers/bin/go-load", "The program that makes the calls");
 
-    private static final String STARTED = "started";
+    /** Its first line. */
+    public static final String STARTED = "started";
 
     /** The loads. Updates are transactions with a guard, as an API server sends them. */
     enum Case {
@@ -74,7 +75,7 @@ record GoLoad(Path program, int valueBytes, boolean isNice) {
         this(program, valueBytes, false);
     }
 
-    static GoLoad of(ParsedFlags flags, int valueBytes) throws CommandFailure {
+    public static GoLoad of(ParsedFlags flags, int valueBytes) throws CommandFailure {
         Path program = Path.of(flags.text(PROGRAM.name()));
         if (!Files.isRegularFile(program) || !Files.isExecutable(program)) {
             throw new CommandFailure(
@@ -89,7 +90,7 @@ record GoLoad(Path program, int valueBytes, boolean isNice) {
     }
 
     /** Writes each key once. */
-    void fill(PeerCluster peer) throws IOException, InterruptedException {
+    public void fill(PeerCluster peer) throws IOException, InterruptedException {
         var _ = run(peer, "-work fill -clients 64");
     }
 
@@ -103,9 +104,13 @@ record GoLoad(Path program, int valueBytes, boolean isNice) {
         return run(peer, flags + " -seconds " + seconds);
     }
 
+    /** Starts it with flags that are separated by spaces. The caller must end it. */
+    public Process start(PeerCluster peer, String flags) throws IOException {
+        return new ProcessBuilder(command(peer, flags)).redirectError(Redirect.INHERIT).start();
+    }
+
     private Round run(PeerCluster peer, String flags) throws IOException, InterruptedException {
-        Process process =
-                new ProcessBuilder(command(peer, flags)).redirectError(Redirect.INHERIT).start();
+        Process process = start(peer, flags);
         try (BufferedReader output = process.inputReader(StandardCharsets.UTF_8)) {
             // The handshakes come before the first line, so their CPU time does not count.
             boolean isStarted = STARTED.equals(output.readLine());

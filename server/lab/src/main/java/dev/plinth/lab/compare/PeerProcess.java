@@ -14,6 +14,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -125,9 +129,36 @@ public final class PeerProcess extends MemberProcess {
      * @return nanoseconds from the start of the process until its log says that it is ready
      * @throws IOException if it does not start
      */
-    long restart() throws IOException, InterruptedException {
+    public long restart() throws IOException, InterruptedException {
         stop();
         return timedStart();
+    }
+
+    /**
+     * Replaces the process by one that starts with {@code --take-over}, and returns when that
+     * serves and the old one has ended.
+     *
+     * @throws IOException if the new one fails
+     */
+    public void takeOver() throws IOException, InterruptedException {
+        ProcessHandle old =
+                ProcessHandle.of(pid()).orElseThrow(() -> new IOException(name + " has exited"));
+        Process next = launch(nextProcess("--take-over"));
+        try {
+            // Polling the log would take processor time from the servers.
+            CompletableFuture.anyOf(old.onExit(), next.onExit())
+                    .get(START_LIMIT.toSeconds(), TimeUnit.SECONDS);
+        } catch (ExecutionException | TimeoutException _) {
+            // The old process still runs.
+        }
+        if (old.isAlive()) {
+            next.destroyForcibly();
+            throw new IOException(
+                    "the take-over of %s has failed; its log ends with:%n%s"
+                            .formatted(memberName(), endOfLog(LOG_LINES)));
+        }
+        continueWith(next);
+        awaitReady(List.of(this));
     }
 
     /**

@@ -94,6 +94,20 @@ class ConditionsIT {
     }
 
     @Test
+    void aRestartOfTheOnlyMemberShowsInTheLongestCall() {
+        Path program = Peers.etcd().resolveSibling("go-load");
+        assumeTrue(Files.exists(program), "needs .ci/get-peers.sh --go-client");
+        String report =
+                measure(
+                        "restarts --runs=1 --members=1 --val-size=64 --warm-up-seconds=0 --seconds=1"
+                                + " --pause-seconds=1 --go-load="
+                                + program);
+        assertThat(report).contains("1 member, TLS").containsPattern("take-over: failed calls +-");
+        assertThat(figure(report, "undisturbed: failed calls")).isZero();
+        assertThat(figure(report, "SIGTERM: longest call, ms")).isGreaterThan(100);
+    }
+
+    @Test
     void separateRunsAlternateAndCanMeasureAfterARestart() {
         Path program = Peers.etcd().resolveSibling("go-load");
         assumeTrue(Files.exists(program), "needs .ci/get-peers.sh --go-client");

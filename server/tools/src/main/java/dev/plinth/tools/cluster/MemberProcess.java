@@ -142,13 +142,26 @@ public class MemberProcess {
 
     /** Runs the command of the last {@link #start} again, and does not wait for it. */
     public void startAgain() throws IOException {
+        continueWith(launch(nextProcess()));
+    }
+
+    /**
+     * Prepares the command of the last {@link #start} with more flags. From now on, {@link
+     * #hasLogged} ignores what is in the log so far.
+     */
+    protected final ProcessBuilder nextProcess(String... moreFlags) {
         logStart = log.toFile().length();
-        ProcessBuilder builder =
-                new ProcessBuilder(command)
-                        .redirectInput(new File("/dev/null"))
-                        .redirectOutput(Redirect.appendTo(log.toFile()))
-                        .redirectErrorStream(true);
-        process = launch(builder).toHandle();
+        List<String> words = new ArrayList<>(command);
+        words.addAll(List.of(moreFlags));
+        return new ProcessBuilder(words)
+                .redirectInput(new File("/dev/null"))
+                .redirectOutput(Redirect.appendTo(log.toFile()))
+                .redirectErrorStream(true);
+    }
+
+    /** Makes this the member's process. */
+    protected final void continueWith(Process next) {
+        process = next.toHandle();
     }
 
     protected Process launch(ProcessBuilder builder) throws IOException {

@@ -1,0 +1,50 @@
+package dev.plinth.lab.restarts;
+
+import dev.plinth.lab.compare.GoLoad;
+import dev.plinth.lab.compare.PeerCluster;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+
+/** Updates at a fixed rate, which go on whatever happens to the members. */
+record SteadyLoad(GoLoad program, PeerCluster peer) {
+    static final String TITLE = "300 updates/s, 3 watchers";
+
+    private static final String FLAGS = "-work update -clients 64 -rate 300 -watchers 3 -steady";
+
+    /** The calls of a period, each timed from when it was due. */
+    record Calls(double p99Millis, double longestMillis, double failed, double seconds) {
+        /** For what was not measured. */
+        static final Calls NONE = new Calls(Double.NaN, Double.NaN, Double.NaN, Double.NaN);
+    }
+
+    @FunctionalInterface
+    interface Period {
+        void pass() throws IOException, InterruptedException;
+    }
+
+    /** Makes calls until the period has passed, with new connections. */
+    Calls during(Period period) throws IOException, InterruptedException {
+        Process process = program.start(peer, FLAGS);
+        try (BufferedReader output = process.inputReader(StandardCharsets.UTF_8)) {
+            if (!GoLoad.STARTED.equals(output.readLine())) {
+                throw new IOException(
+                        program.program()
+                                + " did not start. If it does not know -steady, build it again");
+            }
+            period.pass();
+            process.getOutputStream().close();
+            String[] numbers = String.join(" ", output.lines().toList()).split(" ");
+            if (process.waitFor() != 0 || numbers.length != 7) {
+                throw new IOException("%s %s has failed".formatted(program.program(), FLAGS));
+            }
+            return new Calls(
+                    Double.parseDouble(numbers[3]),
+                    Double.parseDouble(numbers[5]),
+                    Double.parseDouble(numbers[6]),
+                    Double.parseDouble(numbers[1]));
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+}
