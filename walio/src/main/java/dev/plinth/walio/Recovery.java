@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Opens an existing log for appending. It locks the segments, makes sure that the data it reads is
@@ -21,6 +22,10 @@ final class Recovery {
     private final List<SegmentName> names;
     private final List<DiskFile> files = new ArrayList<>();
     private final Replay replay;
+
+    /** Null unless the process before has vouched for the log's end. */
+    private @Nullable ClosedLog closed;
+
     private boolean isTorn;
     private int crc;
     private long end;
@@ -51,6 +56,44 @@ final class Recovery {
             LogDirectory.closeAll(recovery.files, e);
             throw e;
         }
+    }
+
+    /** See {@link WriteAheadLog#resume}. Returns null if the log is not as described. */
+    static @Nullable Recovery resume(
+            Disk disk, LogDirectory directory, ClosedLog closed, long requiredIndex)
+            throws IOException {
+        SnapshotMark from = new SnapshotMark(closed.markIndex(), closed.markTerm(), null);
+        List<DiskFile> locked = List.of();
+        try {
+            Recovery recovery = new Recovery(disk, directory, from);
+            locked = recovery.files;
+            if (recovery.replaysAs(closed)) {
+                recovery.check(requiredIndex);
+                return recovery;
+            }
+        } catch (WalException _) {
+            // A whole recovery finds the same, or a way around it.
+        } catch (IOException | RuntimeException e) {
+            LogDirectory.closeAll(locked, e);
+            throw e;
+        }
+        for (DiskFile file : locked) {
+            file.close();
+        }
+        return null;
+    }
+
+    private boolean replaysAs(ClosedLog described) throws IOException {
+        if (!names.getLast().fileName().equals(described.segment())) {
+            return false;
+        }
+        closed = described;
+        lockSegments();
+        replayAll();
+        long commit = replay.state().map(LogState::commit).orElse(0L);
+        return !isTorn
+                && end == described.endOffset()
+                && Long.compareUnsigned(described.markIndex(), commit) <= 0;
     }
 
     /** See {@link SnapshotMarks#makeDurable}. */
@@ -101,11 +144,17 @@ final class Recovery {
     }
 
     private void replayAll() throws IOException {
-        try (RecordScanner scanner = new RecordScanner(files)) {
+        ClosedLog skip = closed != null && closed.replayOffset() > 0 ? closed : null;
+        List<DiskFile> read = skip == null ? files : List.of(last());
+        try (RecordScanner scanner = new RecordScanner(read)) {
             try {
+                if (skip != null) {
+                    replay.readMetadata(scanner);
+                    scanner.resume(skip.replayOffset(), skip.replayCrc());
+                }
                 replay.readAll(scanner);
             } catch (WalException e) {
-                boolean isInLastFile = scanner.fileIndex() == files.size() - 1;
+                boolean isInLastFile = scanner.fileIndex() == read.size() - 1;
                 if (e.kind() != WalException.Kind.UNEXPECTED_END || !isInLastFile) {
                     throw e;
                 }
@@ -152,7 +201,9 @@ final class Recovery {
 
     /** Prepares the last segment for appending. This is the first change to any segment. */
     void clearTail(long segmentBytes) throws IOException {
-        new TailRepair(disk, last(), end).clearSpaceBehindEnd(isTorn, segmentBytes);
+        if (closed == null) {
+            new TailRepair(disk, last(), end).clearSpaceBehindEnd(isTorn, segmentBytes);
+        }
     }
 
     DiskFile last() {

@@ -76,6 +76,14 @@ public final class Replay {
         }
     }
 
+    /** Reads a segment up to its metadata, for a caller that then skips to the snapshot. */
+    void readMetadata(RecordScanner scanner) throws IOException {
+        lastSavedIndex = snapshot.index();
+        while (metadata == null && scanner.next()) {
+            take(scanner);
+        }
+    }
+
     private void take(RecordScanner scanner) throws WalException {
         MemorySegment data = scanner.data();
         try {

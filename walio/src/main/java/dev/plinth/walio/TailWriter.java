@@ -59,6 +59,11 @@ final class TailWriter {
         chain.seed(crc);
     }
 
+    /** The running crc after the last record. */
+    int crc() {
+        return chain.value();
+    }
+
     /** Continues at the start of another segment. The crc chain carries on. */
     void goTo(SegmentFile next) {
         Check.that(!hasUncommitted(), "a segment ends with records that are not written");

@@ -9,6 +9,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
@@ -72,7 +73,9 @@ public final class WriteAheadLog implements AutoCloseable {
     /** Index of the last entry or snapshot mark. The next segment's name contains it plus one. */
     private long lastSavedIndex;
 
-    private SnapshotMark newestMark = SnapshotMark.START;
+    private volatile SnapshotMark newestMark = SnapshotMark.START;
+    private final ReplayPoints points = new ReplayPoints();
+    private volatile @Nullable ClosedLog closedLog;
 
     private volatile boolean isClosed;
 
@@ -206,6 +209,38 @@ public final class WriteAheadLog implements AutoCloseable {
             throws IOException {
         LogDirectory names = new LogDirectory(disk, directory);
         Recovery recovery = Recovery.run(disk, names, from, requiredIndex);
+        return open(disk, clock, names, recovery, options);
+    }
+
+    /**
+     * Opens a log that another process has just closed. This skips what only a crash or a failed
+     * sync makes necessary, and does not notice damage before the entries that it needs.
+     *
+     * @param requiredIndex as for {@link #open}
+     * @return empty if the log is not as described, or damaged. It is then unchanged, and {@link
+     *     #open} decides
+     */
+    public static Optional<WriteAheadLog> resume(
+            Disk disk,
+            Clock clock,
+            Path directory,
+            ClosedLog closed,
+            long requiredIndex,
+            WalOptions options)
+            throws IOException {
+        LogDirectory names = new LogDirectory(disk, directory);
+        Recovery recovery = Recovery.resume(disk, names, closed, requiredIndex);
+        if (recovery == null) {
+            return Optional.empty();
+        }
+
+        return Optional.of(open(disk, clock, names, recovery, options));
+    }
+
+    private static WriteAheadLog open(
+            Disk disk, Clock clock, LogDirectory names, Recovery recovery, WalOptions options)
+            throws IOException {
+        Path directory = names.path();
         HeldSegments held = new HeldSegments();
         SegmentAllocator allocator = null;
         WriteAheadLog log = null;
@@ -261,6 +296,7 @@ public final class WriteAheadLog implements AutoCloseable {
             // start could read from it.
             rotation.putHead(null);
         }
+        points.passed(position(), tail.crc(), lastSavedIndex);
     }
 
     /**
@@ -328,6 +364,7 @@ public final class WriteAheadLog implements AutoCloseable {
      */
     public void appendState(byte[] state) throws IOException {
         makeRoom(state.length);
+        points.stateAt(position());
         tail.put(Frame.TYPE_STATE, state, 0, state.length);
         rotation.rememberState(state);
     }
@@ -405,6 +442,7 @@ public final class WriteAheadLog implements AutoCloseable {
             throw fence(e);
         }
         allocator.committed(position());
+        points.passed(position(), tail.crc(), lastSavedIndex);
     }
 
     /**
@@ -418,6 +456,7 @@ public final class WriteAheadLog implements AutoCloseable {
         Check.that(!hasUncommitted(), "a segment ends with records that are not written");
         try {
             purge.purgeToLimit();
+            points.clear();
             rotation.rotate(isEarly, mark == null ? lastSavedIndex + 1 : mark.index(), mark);
         } catch (IOException | RuntimeException | Error e) {
             throw fence(e);
@@ -619,6 +658,7 @@ public final class WriteAheadLog implements AutoCloseable {
             if (!isFenced()) {
                 if (rotation.isNamed()) {
                     commit();
+                    closedLog = options.sync() ? describe() : null;
                 } else {
                     rotation.removeUnnamed();
                 }
@@ -637,6 +677,31 @@ public final class WriteAheadLog implements AutoCloseable {
                 }
             }
         }
+    }
+
+    private ClosedLog describe() {
+        SnapshotMark mark = newestMark;
+        ReplayPoints.Point point = points.forMark(mark.index());
+        return new ClosedLog(
+                mark.index(),
+                mark.term(),
+                rotation.tailName().fileName(),
+                point.offset(),
+                point.crc(),
+                position());
+    }
+
+    /**
+     * What {@link #resume} needs. Empty before {@link #close}, after a failed write, and if syncs
+     * are off. Any thread.
+     */
+    public Optional<ClosedLog> closedLog() {
+        return Optional.ofNullable(closedLog);
+    }
+
+    /** The index of the newest snapshot mark, which may not be durable yet. Any thread. */
+    public long markIndex() {
+        return newestMark.index();
     }
 
     @Override

@@ -224,7 +224,7 @@ public final class Bootstrap {
                                 clock,
                                 new LogMetrics(metrics),
                                 log)
-                        .open(around.dir(), plan, parts);
+                        .open(around.dir(), plan, context.inheritance().closedLog(), parts);
         // To open the store, all keys were sorted. That has left garbage in the old generation,
         // which otherwise would not be collected for a long time. A hand-over has saved the index.
         if (inherited == null) {

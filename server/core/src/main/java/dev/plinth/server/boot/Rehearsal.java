@@ -13,16 +13,21 @@ import dev.plinth.server.shared.lifecycle.RunningParts;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.storage.EngineOptions;
+import dev.plinth.walio.ClosedLog;
 import dev.plinth.walio.WalOptions;
+import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.WritePath;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.MemoryDisk;
 import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Starts and restarts a whole member that has no ports, and whose files are in memory. The first
@@ -49,8 +54,9 @@ final class Rehearsal {
             ServerConfig config =
                     ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values())
                             .withoutListeners();
+            ClosedLog closed = null;
             for (int i = 0; i < STARTS; i++) {
-                startAndStop(config, disk, clock);
+                closed = startAndStop(config, disk, closed, clock);
             }
         } catch (FlagException
                 | ConfigException
@@ -65,20 +71,26 @@ final class Rehearsal {
         }
     }
 
-    private static void startAndStop(ServerConfig config, Disk disk, Clock clock)
+    private static @Nullable ClosedLog startAndStop(
+            ServerConfig config, Disk disk, @Nullable ClosedLog closed, Clock clock)
             throws ConfigException,
                     StartException,
                     ExecutionException,
                     TimeoutException,
                     InterruptedException {
         Log silent = Log.silent();
-        Inheritance inherited = new Inheritance(new SocketTable(silent), WritePath.BUFFERED_DSYNC);
-        StartContext context = new StartContext(disk, OPTIONS, inherited, (_, _) -> {}, () -> {});
+        Inheritance inherited =
+                new Inheritance(new SocketTable(silent), WritePath.BUFFERED_DSYNC, closed);
+        AtomicReference<@Nullable WriteAheadLog> wal = new AtomicReference<>();
+        StartContext context =
+                new StartContext(
+                        disk, OPTIONS, inherited, (member, _) -> wal.set(member.wal()), () -> {});
         Lifecycle lifecycle = new Lifecycle(silent, () -> {}, _ -> {});
         Extensions extensions = Extensions.load(config, null, clock, silent);
         try (RunningParts _ =
                 new Bootstrap(config, clock, silent, lifecycle, extensions, context).start()) {
             lifecycle.serving().get(SERVING_SECONDS, TimeUnit.SECONDS);
         }
+        return Objects.requireNonNull(wal.get()).closedLog().orElse(null);
     }
 }

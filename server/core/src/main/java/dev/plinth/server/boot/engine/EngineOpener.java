@@ -43,6 +43,7 @@ import dev.plinth.server.state.storage.StartDefragmentation;
 import dev.plinth.server.state.storage.V2Check;
 import dev.plinth.server.state.storage.WalFiles;
 import dev.plinth.server.state.storage.WalMetadata;
+import dev.plinth.walio.ClosedLog;
 import dev.plinth.walio.WalObserver;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
@@ -93,6 +94,17 @@ public final class EngineOpener {
      */
     public Engine open(DataDir dir, @Nullable ClusterPlan plan, RunningParts parts)
             throws StartException {
+        return open(dir, plan, null, parts);
+    }
+
+    /**
+     * The same, and faster after a hand-over.
+     *
+     * @param closed what the process that has just closed the log says about it, if there is one
+     */
+    public Engine open(
+            DataDir dir, @Nullable ClusterPlan plan, @Nullable ClosedLog closed, RunningParts parts)
+            throws StartException {
         boolean isRestart = plan == null;
         boolean hadDatabase = dir.hasDatabase();
         PageDamage damage =
@@ -116,7 +128,7 @@ public final class EngineOpener {
         LogChecks checks = new LogChecks(backend, dir.database(), log);
         FoundLog found;
         if (plan == null) {
-            found = files.open(backend.consistentIndex());
+            found = files.open(backend.consistentIndex(), closed);
             parts.onClose("log", found.log());
             checks.requireReach(found, hadDatabase, config.storage().allowsLostLog());
             V2Check.run(new V2Data(config.storage().v2Deprecation(), log), disk, dir.snap(), found);

@@ -7,6 +7,7 @@ import dev.plinth.server.shared.config.Build;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.sockets.ListeningSocket;
+import dev.plinth.walio.ClosedLog;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.WritePath;
 import dev.plinth.walio.io.Clock;
@@ -23,7 +24,6 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,10 +43,6 @@ public final class HandOver {
      * slow clients can read their last responses meanwhile.
      */
     private static final long LINGER_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
-
-    /** Its term and its index. */
-    private static final Pattern SNAPSHOT_NAME =
-            Pattern.compile("\\p{XDigit}{16}-(\\p{XDigit}{16})\\.snap");
 
     private record Successor(Link link, long pid, OpenedMember member) {}
 
@@ -227,20 +223,10 @@ public final class HandOver {
             await(saved::isDone, INDEX_LIMIT, member);
         }
         long index = member.backend().get().durableConsistentIndex();
-        if (member.backend().get().damage() == null) {
+        WriteAheadLog wal = member.wal();
+        if (wal != null && member.backend().get().damage() == null) {
             member.consensus().shrink(/* freesFiles= */ true);
-            await(() -> hasSnapshot(member, index), SNAPSHOT_LIMIT, member);
-        }
-    }
-
-    private static boolean hasSnapshot(OpenedMember member, long index) {
-        try {
-            return member.around().disk().list(member.around().dir().snap()).stream()
-                    .map(SNAPSHOT_NAME::matcher)
-                    .anyMatch(name ->
-                            name.matches() && Long.parseUnsignedLong(name.group(1), 16) >= index);
-        } catch (IOException _) {
-            return false;
+            await(() -> wal.markIndex() >= index, SNAPSHOT_LIMIT, member);
         }
     }
 
@@ -268,7 +254,9 @@ public final class HandOver {
         List<SharedSocket> kept = sockets.takeKept();
 
         try (Link link = next.link()) {
-            link.send(Message.releasing(measuredPath(next.member())));
+            WriteAheadLog wal = next.member().wal();
+            ClosedLog closed = wal == null ? null : wal.closedLog().orElse(null);
+            link.send(Message.releasing(measuredPath(next.member()), closed));
             link.receive().require(Link.STARTED);
         } catch (IOException e) {
             log.warn(
@@ -279,7 +267,7 @@ public final class HandOver {
                     e.getMessage());
             boolean _ = new OtherProcess(next.pid()).awaitEnd(END_LIMIT, clock);
 
-            leftOver = Inheritance.of(kept, null, log);
+            leftOver = Inheritance.of(kept, null, null, log);
             return;
         }
         isComplete = true;

@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  *                      ←    prepared
  *  drop number=        →    for each socket that the new process will not use
  *  switch              →    finishes its calls, and closes its files
- *                      ←    released, perhaps with write-path=
+ *                      ←    released, perhaps with write-path= and a ClosedLog
  *  started             →    ends
  * </pre>
  *

@@ -2,11 +2,14 @@ package dev.plinth.server.boot.takeover;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.plinth.walio.ClosedLog;
 import dev.plinth.walio.WritePath;
 import java.io.IOException;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -42,8 +45,33 @@ record Message(String verb, Map<String, String> fields) {
                 SharedSocket.NO_DESCRIPTOR);
     }
 
-    static Message releasing(@Nullable WritePath path) {
-        return path == null ? of(Link.RELEASED) : of(Link.RELEASED, "write-path", path.label());
+    static Message releasing(@Nullable WritePath path, @Nullable ClosedLog log) {
+        List<Object> fields = new ArrayList<>();
+        if (path != null) {
+            fields.addAll(List.of("write-path", path.label()));
+        }
+        if (log != null) {
+            fields.addAll(List.of("mark-index", log.markIndex(), "mark-term", log.markTerm()));
+            fields.addAll(List.of("segment", log.segment(), "end-offset", log.endOffset()));
+            fields.addAll(
+                    List.of("replay-offset", log.replayOffset(), "replay-crc", log.replayCrc()));
+        }
+        return of(Link.RELEASED, fields.toArray());
+    }
+
+    /** Null if there is none. The log is then opened as after any stop. */
+    @Nullable ClosedLog closedLog() {
+        try {
+            return new ClosedLog(
+                    number("mark-index"),
+                    number("mark-term"),
+                    text("segment"),
+                    number("replay-offset"),
+                    (int) number("replay-crc"),
+                    number("end-offset"));
+        } catch (IOException _) {
+            return null;
+        }
     }
 
     /** Null if there is none that this release knows. */

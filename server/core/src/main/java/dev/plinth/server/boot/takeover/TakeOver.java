@@ -7,7 +7,6 @@ import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.storage.DataDir;
-import dev.plinth.walio.WritePath;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.LinuxDisk;
@@ -204,7 +203,7 @@ public final class TakeOver {
                 drops.add(Message.of(Link.DROP, "number", number));
             }
         }
-        WritePath writePath = null;
+        Message released = Message.of(Link.RELEASED);
         try {
             link.limitWaits(PREPARE_LIMIT);
             link.send(Message.of(Link.PREPARE));
@@ -218,9 +217,9 @@ public final class TakeOver {
             switchNanos = clock.monotonicNanos();
             link.send(Message.of(Link.SWITCH));
             reached("switching", old.process());
-            Message released = link.receive();
+            released = link.receive();
             released.require(Link.RELEASED);
-            writePath = released.writePath();
+
         } catch (EOFException e) {
             log.warn("take-over: lost the connection to the old process; waiting for its end");
             if (!old.process().awaitEnd(END_LIMIT, clock)) {
@@ -230,7 +229,7 @@ public final class TakeOver {
             switchNanos = clock.monotonicNanos();
         }
         reached("released", old.process());
-        return Inheritance.of(wanted, writePath, log);
+        return Inheritance.of(wanted, released.writePath(), released.closedLog(), log);
     }
 
     /**

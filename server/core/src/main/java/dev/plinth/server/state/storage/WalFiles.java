@@ -8,6 +8,7 @@ import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
+import dev.plinth.walio.ClosedLog;
 import dev.plinth.walio.LogEntry;
 import dev.plinth.walio.Replay;
 import dev.plinth.walio.SnapshotMark;
@@ -23,6 +24,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Creates or opens a member's log. */
 public final class WalFiles {
@@ -134,25 +136,19 @@ public final class WalFiles {
      * @param requiredIndex the last entry in the database, which the log must reach
      */
     public FoundLog open(long requiredIndex) throws StartException {
+        return open(requiredIndex, null);
+    }
+
+    /**
+     * The same, and faster after a hand-over.
+     *
+     * @param closed what the process that has just closed the log says about it, if there is one
+     */
+    public FoundLog open(long requiredIndex, @Nullable ClosedLog closed) throws StartException {
         try {
-            List<SnapshotMark> marks = SnapshotMarks.valid(disk, dir.wal());
-            SnapshotMark from = marks.isEmpty() ? SnapshotMark.START : marks.getLast();
-            log.info(
-                    marks.isEmpty()
-                            ? "No snapshot found. Recovering WAL from scratch!"
-                            : "constructed a snapshot from WAL record",
-                    "snapshot-index",
-                    from.index(),
-                    "walSnaps-count",
-                    marks.size());
             WriteAheadLog wal =
-                    WriteAheadLog.open(
-                            disk,
-                            clock,
-                            dir.wal(),
-                            from,
-                            config.storage().allowsLostLog() ? 0 : requiredIndex,
-                            options());
+                    openWal(config.storage().allowsLostLog() ? 0 : requiredIndex, closed);
+            SnapshotMark from = wal.replay().snapshot();
             try {
                 tellWritePath(wal);
                 repeatMark(wal, from);
@@ -169,6 +165,30 @@ public final class WalFiles {
             throw DamageException.of(
                     "failed to read WAL in " + dir.wal() + ": " + e.getMessage(), e);
         }
+    }
+
+    private WriteAheadLog openWal(long requiredIndex, @Nullable ClosedLog closed)
+            throws IOException {
+        if (closed != null) {
+            var resumed =
+                    WriteAheadLog.resume(disk, clock, dir.wal(), closed, requiredIndex, options());
+            if (resumed.isPresent()) {
+                log.info(
+                        "resumed the log of the old process", "snapshot-index", closed.markIndex());
+                return resumed.get();
+            }
+        }
+        List<SnapshotMark> marks = SnapshotMarks.valid(disk, dir.wal());
+        SnapshotMark from = marks.isEmpty() ? SnapshotMark.START : marks.getLast();
+        log.info(
+                marks.isEmpty()
+                        ? "No snapshot found. Recovering WAL from scratch!"
+                        : "constructed a snapshot from WAL record",
+                "snapshot-index",
+                from.index(),
+                "walSnaps-count",
+                marks.size());
+        return WriteAheadLog.open(disk, clock, dir.wal(), from, requiredIndex, options());
     }
 
     /** etcd begins at the last mark in a log, and would fail if that is an old one. */

@@ -3,6 +3,7 @@ package dev.plinth.server.boot.takeover;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.walio.ClosedLog;
 import dev.plinth.walio.WritePath;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
@@ -26,10 +27,21 @@ class MessageTest {
     void writePathKeepsItsTextAndIsOptional() throws IOException {
         String text = "released write-path=direct%2Bdsync";
 
-        assertThat(Message.releasing(WritePath.DIRECT_DSYNC).encode()).isEqualTo(text);
+        assertThat(Message.releasing(WritePath.DIRECT_DSYNC, null).encode()).isEqualTo(text);
         assertThat(Message.decode(text).writePath()).isEqualTo(WritePath.DIRECT_DSYNC);
         assertThat(Message.decode("released write-path=unknown").writePath()).isNull();
-        assertThat(Message.releasing(null).writePath()).isNull();
+        assertThat(Message.releasing(null, null).writePath()).isNull();
+    }
+
+    @Test
+    void closedLogKeepsItsTextAndIsOptional() throws IOException {
+        ClosedLog log = new ClosedLog(9, 2, "0-0.wal", 64, -5, 128);
+        String text =
+                "released mark-index=9 mark-term=2 segment=0-0.wal end-offset=128 replay-offset=64 replay-crc=-5";
+
+        assertThat(Message.releasing(null, log).encode()).isEqualTo(text);
+        assertThat(Message.decode(text).closedLog()).isEqualTo(log);
+        assertThat(Message.decode("released").closedLog()).isNull();
     }
 
     @Test

@@ -65,6 +65,7 @@ class TakeOverIT {
             writer.stop();
 
             assertThat(node.process().log()).noneMatch(line -> line.contains("cannot rehearse"));
+            assertThat(node.process().log()).anyMatch(line -> line.contains("resumed the log"));
             assertThat(writer.failures()).isEmpty();
             assertThat(writer.staleReads()).isEmpty();
             assertThat(writer.missingAt(node)).isEmpty();
