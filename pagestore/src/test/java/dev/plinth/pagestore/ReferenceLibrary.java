@@ -53,6 +53,14 @@ public final class ReferenceLibrary {
         assertThat(run("digest", database)).isEqualTo(digest(database));
     }
 
+    /** Lets bbolt commit random changes to all buckets of a file. */
+    void change(Path database, long seed) throws IOException, InterruptedException {
+        ProcessBuilder change =
+                new ProcessBuilder(
+                        program.toString(), "change", database.toString(), Long.toString(seed));
+        assertThat(output(change)).isEqualTo("OK");
+    }
+
     private String run(String command, Path database) throws IOException, InterruptedException {
         return output(new ProcessBuilder(program.toString(), command, database.toString()));
     }
