@@ -9,6 +9,7 @@ import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.snapshot.SnapshotSource.PinnedSnapshot;
 import dev.plinth.server.state.snapshot.SuspectKeysException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -89,8 +90,8 @@ public final class SnapshotSender {
     }
 
     /**
-     * raft asks for the next transfer as soon as it hears of a failure, and a damaged page or the
-     * alarm CORRUPT would end that too.
+     * raft asks for the next transfer as soon as it hears of a failure, and a damaged page, a
+     * failing disk or the alarm CORRUPT would end that too.
      */
     private void endAfterPause(boolean isDelivered) {
         Runnable end =
@@ -155,7 +156,10 @@ public final class SnapshotSender {
             database.info("sent database snapshot", "took-ms", nanos / 1_000_000);
             merged.info("sent merged snapshot", "took", GoDuration.format(nanos));
             return true;
-        } catch (DatabaseException.Corrupted | SuspectKeysException e) {
+        } catch (DatabaseException.Corrupted
+                | DatabaseException.Failed
+                | UncheckedIOException
+                | SuspectKeysException e) {
             // The receiver is not to blame, so its status stays.
             pauseNanos = Math.clamp(2 * lastPauseNanos, PAUSE_NANOS_MIN, PAUSE_NANOS_MAX);
             metrics.sendFailed();

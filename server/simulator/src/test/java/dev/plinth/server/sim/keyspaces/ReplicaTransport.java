@@ -22,6 +22,7 @@ import io.netty.channel.EventLoopGroup;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.util.HashSet;
@@ -103,6 +104,13 @@ final class ReplicaTransport implements ReplicaNetwork.Attachment, LinkedReplica
             if (e instanceof DatabaseException.Corrupted damage
                     && !tenant.slot(process.machine).isDamageExpected()) {
                 throw damage;
+            }
+            sent(message.to(), false);
+            return;
+        } catch (DatabaseException.Failed | UncheckedIOException e) {
+            // The transfer's checkpoint has met a fault of the disk, which ends only the transfer.
+            if (!String.valueOf(e.getMessage()).contains("(injected)")) {
+                throw e;
             }
             sent(message.to(), false);
             return;
