@@ -139,7 +139,7 @@ record RoundPlan(
             double share = random.nextDouble();
             double longest =
                     switch (kind) {
-                        case KILL -> KILL_SECONDS_MAX;
+                        case KILL, TAKE_OVER, KILLED_TAKE_OVER -> KILL_SECONDS_MAX;
                         // Like the loss of the majority, it stops all writes.
                         case FLOOD -> WITHOUT_MAJORITY_SECONDS_MAX;
                         default -> LONGEST_SECONDS;

@@ -227,12 +227,21 @@ public final class TortureTool {
         }
     }
 
-    /** Skips the faults whose disks this machine cannot provide. */
+    /**
+     * Skips the faults whose disks this machine cannot provide, or whose flag the program lacks.
+     */
     private TortureCampaign.Settings withoutUnsupported(TortureCampaign.Settings settings)
             throws IOException {
         TortureCampaign.Settings supported = settings;
         for (Fault.Kind kind : List.of(Fault.Kind.FULL_DISK, Fault.Kind.HUNG_DISK)) {
             if (settings.choices().faults().contains(kind) && !hasDisk(kind, settings.folder())) {
+                supported = supported.without(kind);
+            }
+        }
+        for (Fault.Kind kind : settings.choices().faults()) {
+            if (kind.takesOver() && !settings.program().has("--take-over")) {
+                console.println(
+                        "skipping " + kind.word() + " because the program has no --take-over");
                 supported = supported.without(kind);
             }
         }

@@ -42,6 +42,27 @@ class TortureIT {
 
     @Test
     @Timeout(value = LIMIT_SECONDS, unit = TimeUnit.SECONDS)
+    void aMemberSurvivesKillsDuringItsTakeOver() throws IOException, InterruptedException {
+        Process process =
+                start(
+                        "--seed=169",
+                        "--round-time=10s",
+                        "--duration=10s",
+                        "--members=1",
+                        "--traffic=counters",
+                        "--rate=20",
+                        "--faults=killed-take-over");
+        try {
+            String output = output(process);
+            assertThat(process.waitFor()).as(output).isZero();
+            assertThat(output).contains("killed-take-over: m1 (the ", "no promise was broken");
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    @Test
+    @Timeout(value = LIMIT_SECONDS, unit = TimeUnit.SECONDS)
     void threeMembersKeepAllPromises() throws IOException, InterruptedException {
         // The first two faults of this seed hit fixed members, so both happen whoever leads.
         Process process =

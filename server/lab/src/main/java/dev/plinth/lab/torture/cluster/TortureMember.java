@@ -59,6 +59,12 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     /** The process that should be running; null if it was stopped on purpose or has exited. */
     private @Nullable Process expected;
 
+    /** Whether the member has two processes, whose ends {@link #takeOver} judges. */
+    private boolean isTakenOver;
+
+    /** Whether the process was to be replaced by one that was then killed. */
+    private boolean mayHaveHandedOver;
+
     private volatile boolean hasRejoinedAsLearner;
 
     /** Whether there is no space on the disk right now. */
@@ -237,10 +243,49 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     @Override
     protected synchronized Process launch(ProcessBuilder builder) throws IOException {
         Process started = guardian.start(builder);
-        expected = started;
-        // On another thread even if it has exited already, so that this start is complete by then.
-        var _ = started.onExit().thenAcceptAsync(this::exited);
+        expect(started, false);
         return started;
+    }
+
+    private synchronized void expect(Process running, boolean hasHadSuccessor) {
+        expected = running;
+        isTakenOver = false;
+        mayHaveHandedOver = hasHadSuccessor;
+        // On another thread even if it has exited already, so that this start is complete by then.
+        var _ = running.onExit().thenAcceptAsync(this::exited);
+    }
+
+    public boolean canBeTakenOver() {
+        return program.has("--take-over");
+    }
+
+    /**
+     * Starts a process with {@code --take-over}, and returns when only one is left.
+     *
+     * @param kill null to kill neither
+     * @throws IOException if the take-over fails for another reason
+     */
+    public void takeOver(@Nullable TakeOverKill kill) throws IOException, InterruptedException {
+        TakeOverRun run;
+        synchronized (this) {
+            if (expected == null) {
+                throw new IOException(this + " has no process to take over from");
+            }
+            ProcessBuilder next = TakeOverRun.held(nextProcess(TakeOverRun.FLAGS), kill);
+            run = new TakeOverRun(this, expected, guardian.start(next));
+            isTakenOver = true;
+        }
+        Process left = run.old();
+        try {
+            left = run.finish(kill);
+        } finally {
+            boolean isOld = left.equals(run.old());
+            if (isOld) {
+                run.next().destroyForcibly();
+            }
+            continueWith(left);
+            expect(left, isOld);
+        }
     }
 
     /**
@@ -253,7 +298,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     private void exited(Process ended) {
         String reason = "exit code " + ended.exitValue() + "\n" + endOfLog();
         synchronized (this) {
-            if (!ended.equals(expected)) {
+            if (!ended.equals(expected) || isTakenOver) {
                 return;
             }
             expected = null;
@@ -261,7 +306,12 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             if (isOutOfSpace && isDiskFull) {
                 return;
             }
-            if (isOutOfSpace || CANNOT_JOIN_YET.stream().anyMatch(this::hasLogged)) {
+            // The kill of its successor has come just too late, so neither is left.
+            boolean hasHandedOver =
+                    mayHaveHandedOver && ended.exitValue() == 0 && hasLogged("hand-over: complete");
+            if (isOutOfSpace
+                    || hasHandedOver
+                    || CANNOT_JOIN_YET.stream().anyMatch(this::hasLogged)) {
                 try {
                     startAgain();
                     return;

@@ -60,7 +60,11 @@ public record Fault(
         /** Delay all links and limit their rate, for a while. */
         SLOW_NETWORK("slow-network", 2),
         /** Freeze the file system that holds the data, so that all writes hang for a while. */
-        HUNG_DISK("hung-disk", 2);
+        HUNG_DISK("hung-disk", 2),
+        /** Replace the process by one that starts with {@code --take-over}. */
+        TAKE_OVER("take-over", 1),
+        /** The same, but kill the old or the new process in the middle. */
+        KILLED_TAKE_OVER("killed-take-over", 1);
 
         private final String word;
         private final int membersMin;
@@ -88,9 +92,18 @@ public record Fault(
             return this == SLOW_LINK || this == SLOW_NETWORK;
         }
 
+        public boolean takesOver() {
+            return this == TAKE_OVER || this == KILLED_TAKE_OVER;
+        }
+
+        /** Whether the victim can have no other such fault meanwhile. */
+        boolean occupiesVictim() {
+            return disablesVictim() || takesOver();
+        }
+
         /** Whether the victim may be unable to serve or to vote while the fault lasts. */
         public boolean disablesVictim() {
-            return this != BACKUP_OUTAGE && !slowsLinks();
+            return this != BACKUP_OUTAGE && this != TAKE_OVER && !slowsLinks();
         }
     }
 
@@ -112,7 +125,8 @@ public record Fault(
                     case OUTGOING -> " (outgoing connections)";
                 };
         return switch (kind) {
-            case ROLLING_RESTART, REPLACE, DAMAGE -> "%s: %s".formatted(kind.word(), name);
+            case ROLLING_RESTART, REPLACE, DAMAGE, TAKE_OVER, KILLED_TAKE_OVER ->
+                    "%s: %s".formatted(kind.word(), name);
             case KILL,
                     PAUSE,
                     PARTITION,

@@ -2,6 +2,7 @@ package dev.plinth.lab.torture.faults;
 
 import dev.plinth.lab.torture.cluster.ActiveKeyspace;
 import dev.plinth.lab.torture.cluster.BackupFolder;
+import dev.plinth.lab.torture.cluster.TakeOverKill;
 import dev.plinth.lab.torture.cluster.TortureCluster;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.history.Violations;
@@ -122,6 +123,9 @@ public final class FaultRunner {
                 fault.victim() == Fault.LEADER
                         ? cluster.leader().orElse(members.getFirst())
                         : members.get(fault.victim());
+        if (fault.kind().takesOver() && !victim.canBeTakenOver()) {
+            return members.stream().filter(TortureMember::canBeTakenOver).findFirst().orElseThrow();
+        }
         // One member may have the small disk of full-disk, which is in memory and cannot be frozen.
         return fault.kind() == Fault.Kind.HUNG_DISK && !victim.canFreezeDisk()
                 ? members.get((members.indexOf(victim) + 1) % members.size())
@@ -130,7 +134,7 @@ public final class FaultRunner {
 
     private void inject(Fault fault, TortureMember victim)
             throws IOException, InterruptedException {
-        if (!fault.kind().disablesVictim()) {
+        if (!fault.kind().occupiesVictim()) {
             // The member may have another fault meanwhile.
             injectAndLog(fault, victim);
             return;
@@ -153,6 +157,9 @@ public final class FaultRunner {
         String what = fault.describe(victim.name());
         if (fault.kind() == Fault.Kind.DAMAGE) {
             what += Damage.of(fault, keyspaces).describe();
+        }
+        if (fault.kind() == Fault.Kind.KILLED_TAKE_OVER) {
+            what += killOf(fault).describe();
         }
         progress.accept(String.format(Locale.ROOT, "%7.1f s  %s", begin / 1e9, what));
         int number = disturbances.began(victim.name(), what, fault.kind(), begin);
@@ -211,6 +218,11 @@ public final class FaultRunner {
                             clock.getAsLong(), "a member exits when asked to", victim + " did not");
                 }
                 victim.startAgain();
+                onLifted.run();
+                awaitServing(victim);
+            }
+            case TAKE_OVER, KILLED_TAKE_OVER -> {
+                victim.takeOver(fault.kind() == Fault.Kind.TAKE_OVER ? null : killOf(fault));
                 onLifted.run();
                 awaitServing(victim);
             }
@@ -280,6 +292,11 @@ public final class FaultRunner {
                 }
             }
         }
+    }
+
+    /** Takes the choices from the fault's time, so that a seed repeats them. */
+    private static TakeOverKill killOf(Fault fault) {
+        return TakeOverKill.of(fault.at().toMillis());
     }
 
     private void slowDown(Fault fault, List<TortureMember> victims) throws InterruptedException {

@@ -1,0 +1,70 @@
+package dev.plinth.lab.torture.cluster;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Follows one take-over, in which a member has two processes that write to one log. */
+record TakeOverRun(TortureMember member, Process old, Process next) {
+    /** Idle time is rare here, so the warm-up would take longer than a round. */
+    static final String[] FLAGS = {"--take-over", "--warm-up=false"};
+
+    private static final Duration LIMIT = Duration.ofMinutes(3);
+    private static final long POLL_MILLIS = 10;
+
+    /** Makes the new process wait at the step of the kill, if that is wanted. */
+    static ProcessBuilder held(ProcessBuilder next, @Nullable TakeOverKill kill) {
+        if (kill != null && kill.isHeld()) {
+            next.environment()
+                    .merge(
+                            "PLINTH_SERVER_OPTS",
+                            "-Dplinth.take-over.hold=" + kill.step(),
+                            (given, hold) -> given + " " + hold);
+        }
+        return next;
+    }
+
+    /**
+     * Returns the process that must go on. The other one has ended by then.
+     *
+     * @throws IOException if one has failed by itself
+     */
+    Process finish(@Nullable TakeOverKill kill) throws IOException, InterruptedException {
+        if (kill != null) {
+            await("reach the step " + kill.step(), () -> hasLogged(kill.step()));
+            if (!kill.hitsOld()) {
+                var _ = next.destroyForcibly().waitFor();
+                return old;
+            }
+            var _ = old.destroyForcibly().waitFor();
+        }
+        // Until then, it would refuse the next take-over.
+        await("finish", () -> hasLogged("complete") || (kill != null && hasLogged("no process")));
+        await("make the old one end", () -> !old.isAlive());
+        if (kill == null && old.exitValue() != 0) {
+            throw failure("the old process has ended with exit code " + old.exitValue());
+        }
+        return next;
+    }
+
+    private boolean hasLogged(String step) {
+        return member.hasLogged("take-over: " + step);
+    }
+
+    private void await(String what, BooleanSupplier isDone)
+            throws IOException, InterruptedException {
+        long start = System.nanoTime();
+        while (!isDone.getAsBoolean()) {
+            if (!next.isAlive() || System.nanoTime() - start > LIMIT.toNanos()) {
+                throw failure("the new process did not " + what);
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+    }
+
+    private IOException failure(String what) {
+        return new IOException(
+                "%s; the log of %s ends with%n%s".formatted(what, member, member.endOfLog()));
+    }
+}
