@@ -15,6 +15,7 @@ import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.boot.process.LifeLog;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.boot.takeover.Inheritance.ClosedFiles;
 import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.outbound.Routes;
@@ -141,6 +142,7 @@ public final class Bootstrap {
                 life.settings(dir.hasWal());
             }
             PeerPort peerPort = peerPort(sockets, ports, parts);
+            ClosedFiles closed = context.inheritance().release().await();
             StartPlan plan = extensions.plan(new Starting(disk, dir, damage, peerPort, ports));
             ClusterPlan cluster =
                     plan.cluster() != null || dir.hasWal() ? plan.cluster() : plan(peerPort);
@@ -153,7 +155,7 @@ public final class Bootstrap {
                             clock,
                             metrics,
                             log);
-            OpenedMember member = open(around, cluster, sockets, ports, peerPort, parts);
+            OpenedMember member = open(around, cluster, closed, sockets, ports, peerPort, parts);
             parts.onClose("first line", life::closing);
             context.onStarted().accept(member, sockets);
             return parts;
@@ -199,12 +201,13 @@ public final class Bootstrap {
     private OpenedMember open(
             Surroundings around,
             @Nullable ClusterPlan plan,
+            ClosedFiles closed,
             SocketLoops sockets,
             BoundPorts ports,
             PeerPort peerPort,
             RunningParts parts)
             throws StartException {
-        WritePath inherited = context.inheritance().writePath();
+        WritePath inherited = closed.writePath();
         EngineOptions options = context.options();
         if (inherited != null) {
             // The old process has just used the database, so its pages are cached.
@@ -224,7 +227,7 @@ public final class Bootstrap {
                                 clock,
                                 new LogMetrics(metrics),
                                 log)
-                        .open(around.dir(), plan, context.inheritance().closedLog(), parts);
+                        .open(around.dir(), plan, closed.log(), parts);
         // To open the store, all keys were sorted. That has left garbage in the old generation,
         // which otherwise would not be collected for a long time. A hand-over has saved the index.
         if (inherited == null) {

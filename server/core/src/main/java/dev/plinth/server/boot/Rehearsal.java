@@ -80,7 +80,9 @@ final class Rehearsal {
                     InterruptedException {
         Log silent = Log.silent();
         Inheritance inherited =
-                new Inheritance(new SocketTable(silent), WritePath.BUFFERED_DSYNC, closed);
+                new Inheritance(
+                        new SocketTable(silent),
+                        () -> new Inheritance.ClosedFiles(WritePath.BUFFERED_DSYNC, closed));
         AtomicReference<@Nullable WriteAheadLog> wal = new AtomicReference<>();
         StartContext context =
                 new StartContext(

@@ -267,7 +267,7 @@ public final class HandOver {
                     e.getMessage());
             boolean _ = new OtherProcess(next.pid()).awaitEnd(END_LIMIT, clock);
 
-            leftOver = Inheritance.of(kept, null, null, log);
+            leftOver = Inheritance.of(kept, () -> Inheritance.ClosedFiles.UNKNOWN, log);
             return;
         }
         isComplete = true;

@@ -1,31 +1,38 @@
 package dev.plinth.server.boot.takeover;
 
+import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.ClosedLog;
 import dev.plinth.walio.WritePath;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * What a member gets from the one that has just stopped on its data directory.
- *
- * @param writePath what that one has measured for the log; null unless it has just handed over
- * @param closedLog null if the log must be opened as after any stop
- */
-public record Inheritance(
-        SocketTable sockets, @Nullable WritePath writePath, @Nullable ClosedLog closedLog) {
-    /** For an ordinary start. */
-    public static Inheritance none(Log log) {
-        return new Inheritance(new SocketTable(log), null, null);
+/** What a member gets from the one before it on its data directory, which may still be stopping. */
+public record Inheritance(SocketTable sockets, Release release) {
+    /**
+     * What the old member knows about the files that it has closed.
+     *
+     * @param writePath what it has measured for the log; null unless it has just handed over
+     * @param log null if the log must be opened as after any stop
+     */
+    public record ClosedFiles(@Nullable WritePath writePath, @Nullable ClosedLog log) {
+        static final ClosedFiles UNKNOWN = new ClosedFiles(null, null);
     }
 
-    static Inheritance of(
-            List<SharedSocket> sockets,
-            @Nullable WritePath writePath,
-            @Nullable ClosedLog closedLog,
-            Log log) {
+    /** The end of the old member's work on the files. */
+    public interface Release {
+        /** Call this before any of them is opened or changed. Later calls return at once. */
+        ClosedFiles await() throws StartException;
+    }
+
+    /** For an ordinary start. */
+    public static Inheritance none(Log log) {
+        return of(List.of(), () -> ClosedFiles.UNKNOWN, log);
+    }
+
+    static Inheritance of(List<SharedSocket> sockets, Release release, Log log) {
         SocketTable table = new SocketTable(log);
         table.inherit(sockets);
-        return new Inheritance(table, writePath, closedLog);
+        return new Inheritance(table, release);
     }
 }

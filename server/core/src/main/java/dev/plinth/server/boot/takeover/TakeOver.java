@@ -2,6 +2,7 @@ package dev.plinth.server.boot.takeover;
 
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.process.InitDaemon;
+import dev.plinth.server.boot.takeover.Inheritance.ClosedFiles;
 import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
@@ -55,6 +56,7 @@ public final class TakeOver {
 
     private @Nullable DiskFile directoryLock;
     private @Nullable Predecessor replaced;
+    private @Nullable ClosedFiles closedFiles;
     private long switchNanos;
 
     public TakeOver(ServerConfig config, Map<String, String> environment, Clock clock, Log log) {
@@ -72,7 +74,7 @@ public final class TakeOver {
     }
 
     /**
-     * Returns when no other process has the data open.
+     * Returns when the process that has the data open is stopping, or there is none.
      *
      * @param warmUp runs if there is a process to replace, while that serves
      * @throws StartException if that process goes on
@@ -203,7 +205,7 @@ public final class TakeOver {
                 drops.add(Message.of(Link.DROP, "number", number));
             }
         }
-        Message released = Message.of(Link.RELEASED);
+
         try {
             link.limitWaits(PREPARE_LIMIT);
             link.send(Message.of(Link.PREPARE));
@@ -217,19 +219,42 @@ public final class TakeOver {
             switchNanos = clock.monotonicNanos();
             link.send(Message.of(Link.SWITCH));
             reached("switching", old.process());
-            released = link.receive();
-            released.require(Link.RELEASED);
-
-        } catch (EOFException e) {
-            log.warn("take-over: lost the connection to the old process; waiting for its end");
-            if (!old.process().awaitEnd(END_LIMIT, clock)) {
-                throw new StartException(
-                        "the running process has abandoned the hand-over; see its log", e);
-            }
-            switchNanos = clock.monotonicNanos();
+        } catch (EOFException _) {
+            closedFiles = awaitEnd(old);
         }
+        if (!drops.isEmpty()) {
+            // A dropped socket may be in the way of a new one.
+            var _ = awaitRelease(old, link);
+        }
+        // The member sets up its sockets and reads its certificates while the old one stops.
+        return Inheritance.of(wanted, () -> awaitRelease(old, link), log);
+    }
+
+    private ClosedFiles awaitRelease(Predecessor old, Link link) throws StartException {
+        if (closedFiles == null) {
+            try {
+                Message released = link.receive();
+                released.require(Link.RELEASED);
+                closedFiles = new ClosedFiles(released.writePath(), released.closedLog());
+                reached("released", old.process());
+            } catch (EOFException _) {
+                closedFiles = awaitEnd(old);
+            } catch (IOException e) {
+                throw new StartException(String.valueOf(e.getMessage()), e);
+            }
+        }
+        return closedFiles;
+    }
+
+    private ClosedFiles awaitEnd(Predecessor old) throws StartException {
+        log.warn("take-over: lost the connection to the old process; waiting for its end");
+        if (!old.process().awaitEnd(END_LIMIT, clock)) {
+            throw new StartException(
+                    "the running process has abandoned the hand-over; see its log");
+        }
+        switchNanos = clock.monotonicNanos();
         reached("released", old.process());
-        return Inheritance.of(wanted, released.writePath(), released.closedLog(), log);
+        return ClosedFiles.UNKNOWN;
     }
 
     /**
