@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *  GET  /plinth/state            the report
  *  POST /plinth/members/rejoin   {"peerURLs": [...]}; returns the members, including the new one
+ *                                {"listOnly":true}; returns the members after a linearizable read
  *
  *  For members of release 0.3.0:
  *  GET  /plinth/autopilot, /plinth/pod   the same report

@@ -209,6 +209,7 @@ public final class Stewardship {
                                 config,
                                 controls::look,
                                 controls::probe,
+                                controls::confirmQuorum,
                                 id -> controls.dependents().isLeaving(id),
                                 damage,
                                 mark,

@@ -185,12 +185,36 @@ public final class Rejoin implements Arrival {
 
     private CompletableFuture<Peers.Response> list(String url) {
         return peers.send(url, PeerRoute.MEMBERS, null, Reports.TIMEOUT_NANOS)
+                .thenCompose(listing -> confirmRole(url, listing))
                 .thenApply(listing -> {
                     if (listing.status() == 200) {
-                        listedAs(RepairRules.find(MemberJson.readList(listing.text()), own));
+                        listedAs(selfIn(listing));
                     }
                     return listing;
                 });
+    }
+
+    /**
+     * A member that is behind may list a voter as the learner that it once was. If this one
+     * believed that, it would never ask for its vote again.
+     */
+    private CompletableFuture<Peers.Response> confirmRole(String url, Peers.Response listing) {
+        ClusterMember self = wasLearner == null && listing.status() == 200 ? selfIn(listing) : null;
+        if (self == null || !self.isLearner()) {
+            return CompletableFuture.completedFuture(listing);
+        }
+        // Releases up to 0.4.0 do not know this request.
+        return request(url, Repairs.LIST_REQUEST)
+                .thenApply(current -> current.status() == 400 ? listing : current);
+    }
+
+    private @Nullable ClusterMember selfIn(Peers.Response listing) {
+        return RepairRules.find(MemberJson.readList(listing.text()), own);
+    }
+
+    private CompletableFuture<Peers.Response> request(String url, String body) {
+        long left = Math.max(1, deadlineNanos - clock.monotonicNanos());
+        return peers.send(url, PeerRoute.REJOIN, body, left);
     }
 
     private void listedAs(@Nullable ClusterMember self) {
@@ -228,8 +252,7 @@ public final class Rejoin implements Arrival {
                     if (listing.status() != 200) {
                         return CompletableFuture.completedFuture(listing);
                     }
-                    long left = Math.max(1, deadlineNanos - clock.monotonicNanos());
-                    return peers.send(url, PeerRoute.REJOIN, body.toString(), left);
+                    return request(url, body.toString());
                 });
     }
 

@@ -46,6 +46,9 @@ public final class Repairs implements Duty {
     /** Begins the refusal for a process that is no member, and that this one has not removed. */
     static final String UNKNOWN = "no member has the peer URLs ";
 
+    /** Asks for no repair, but for the members as a quorum confirms them. */
+    static final String LIST_REQUEST = "{\"listOnly\":true}";
+
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     /** Each attempt stops the member for a while, so this doubles with each refusal. */
@@ -55,6 +58,7 @@ public final class Repairs implements Duty {
 
     private final Supplier<Situation> situation;
     private final Supplier<CompletionStage<Void>> probe;
+    private final Supplier<CompletionStage<Boolean>> confirmQuorum;
     private final LongPredicate isLeaving;
     private final FoundDamage damage;
     private final RejoinMark mark;
@@ -94,6 +98,7 @@ public final class Repairs implements Duty {
 
     /**
      * @param probe writes an entry, and completes when this member has applied it
+     * @param confirmQuorum a linearizable read, from any thread; false if it has failed
      * @param isLeaving whether a member's removal is under way
      * @param mark is set if this member has started from a repair
      * @param refusals how often the others have refused to repair the present files
@@ -102,6 +107,7 @@ public final class Repairs implements Duty {
             ServerConfig config,
             Supplier<Situation> situation,
             Supplier<CompletionStage<Void>> probe,
+            Supplier<CompletionStage<Boolean>> confirmQuorum,
             LongPredicate isLeaving,
             FoundDamage damage,
             RejoinMark mark,
@@ -111,6 +117,7 @@ public final class Repairs implements Duty {
             throws IOException {
         this.situation = situation;
         this.probe = probe;
+        this.confirmQuorum = confirmQuorum;
         this.isLeaving = isLeaving;
         this.damage = damage;
         this.mark = mark;
@@ -146,8 +153,11 @@ public final class Repairs implements Duty {
                         log.error(text, "error", String.valueOf(damage.text()), why[0], why[1]));
     }
 
-    /** Takes a request for a new id. Any thread. */
+    /** Takes a request for a new id, or a {@link #LIST_REQUEST}. Any thread. */
     public CompletableFuture<Peers.Response> askForRejoin(String body) {
+        if (body.equals(LIST_REQUEST)) {
+            return listCurrentMembers();
+        }
         List<String> urls = peerUrls(body);
         if (urls.isEmpty()) {
             return refuse(400, "error unmarshalling request");
@@ -156,6 +166,19 @@ public final class Repairs implements Duty {
         return isKnown(urls, situation.get())
                 ? enqueue(new RepairRules.Request(false, urls))
                 : refuse(503, unknown(urls));
+    }
+
+    private CompletableFuture<Peers.Response> listCurrentMembers() {
+        if (situation.get().leaderId() == 0) {
+            return refuse(503, Safety.NO_QUORUM);
+        }
+        return confirmQuorum
+                .get()
+                .thenApply(hasQuorum ->
+                        hasQuorum
+                                ? listing(situation.get())
+                                : new Peers.Response(503, Safety.NO_QUORUM))
+                .toCompletableFuture();
     }
 
     /** Takes the request of a learner of release 0.3.0 for its vote. Any thread. */
@@ -411,8 +434,12 @@ public final class Repairs implements Duty {
     }
 
     private void grant(RepairRules.Request request, Situation here) {
+        respond(request, listing(here));
+    }
+
+    private static Peers.Response listing(Situation here) {
         String clusterId = MemberIds.text(here.own().clusterId());
-        respond(request, new Peers.Response(200, MemberJson.writeList(here.members()), clusterId));
+        return new Peers.Response(200, MemberJson.writeList(here.members()), clusterId);
     }
 
     private void respond(RepairRules.Request request, int status, String reason) {

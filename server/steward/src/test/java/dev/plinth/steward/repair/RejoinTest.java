@@ -47,6 +47,12 @@ class RejoinTest {
     /** What the helper does during each request, until one of them has no step left. */
     private final List<Runnable> slowSteps = new ArrayList<>();
 
+    /** What the helper lists without a linearizable read; null if it is not behind. */
+    private @Nullable List<ClusterMember> staleMembers;
+
+    /** The statuses with which the helper refuses the next requests for a confirmed list. */
+    private final List<Integer> listRefusals = new ArrayList<>();
+
     private long now;
     private boolean isUnknownToAll;
 
@@ -56,6 +62,16 @@ class RejoinTest {
 
     private CompletableFuture<Peers.Response> send(
             String url, PeerRoute route, @Nullable String body, long timeoutNanos) {
+        if (url.equals(HELPER) && route == PeerRoute.MEMBERS && staleMembers != null) {
+            return CompletableFuture.completedFuture(
+                    new Peers.Response(200, MemberJson.writeList(staleMembers)));
+        }
+        if (url.equals(HELPER) && Repairs.LIST_REQUEST.equals(body)) {
+            return CompletableFuture.completedFuture(
+                    listRefusals.isEmpty()
+                            ? new Peers.Response(200, MemberJson.writeList(members))
+                            : new Peers.Response(listRefusals.removeFirst(), "refused"));
+        }
         if (isUnknownToAll) {
             return CompletableFuture.completedFuture(
                     route == PeerRoute.MEMBERS
@@ -64,6 +80,7 @@ class RejoinTest {
         }
         if (url.equals(HELPER) && (route == PeerRoute.MEMBERS || slowSteps.isEmpty())) {
             if (route == PeerRoute.REJOIN) {
+                members.removeIf(each -> each.id() == FORMER.id());
                 members.add(member(3, "", OWN, true));
             }
             return CompletableFuture.completedFuture(
@@ -125,9 +142,46 @@ class RejoinTest {
 
         var _ = rejoin();
 
+        assertThat(wantsVote()).isEqualTo(!isLearner);
+    }
+
+    private boolean wantsVote() throws Exception {
         LinuxDisk disk = new LinuxDisk();
-        RejoinMark mark = new RejoinMark(disk, new DataDir(disk, root, null, QuietLog.create()));
-        assertThat(mark.wantsVote()).isEqualTo(!isLearner);
+        return new RejoinMark(disk, new DataDir(disk, root, null, QuietLog.create())).wantsVote();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void staysAVoterIfTheHelperHasNotAppliedItsPromotion(boolean isRemoved) throws Exception {
+        staleMembers = List.of(member(1, "own", OWN, true), members.getLast());
+        listRefusals.add(503);
+        if (isRemoved) {
+            members.remove(FORMER);
+        }
+
+        var _ = rejoin();
+
+        assertThat(wantsVote()).isTrue();
+    }
+
+    @Test
+    void staysALearnerIfTheHelperHasNotAppliedItsName() throws Exception {
+        staleMembers = List.of(member(1, "", OWN, true), members.getLast());
+        members.set(0, member(1, "own", OWN, true));
+
+        var _ = rejoin();
+
+        assertThat(wantsVote()).isFalse();
+    }
+
+    @Test
+    void learnerIsRepairedByAnOlderRelease() throws Exception {
+        members.set(0, member(1, "own", OWN, true));
+        listRefusals.addAll(Collections.nCopies(1000, 400));
+
+        var _ = rejoin();
+
+        assertThat(wantsVote()).isFalse();
     }
 
     @Test

@@ -9,6 +9,7 @@ import dev.plinth.server.shared.config.FlagParser;
 import dev.plinth.server.shared.config.FlagTable;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.RejoinMark;
@@ -17,6 +18,7 @@ import dev.plinth.server.testing.TestClock;
 import dev.plinth.steward.Controls;
 import dev.plinth.steward.Routes;
 import dev.plinth.steward.Steward;
+import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Peers;
 import dev.plinth.steward.survey.Report;
@@ -126,8 +128,7 @@ class RepairsTest {
         }
     }
 
-    /** Runs the steward for a minute, or until it restarts its member. */
-    private void run(boolean isAskedForHelp) throws Exception {
+    private Repairs repairs(Controls controls) throws Exception {
         Log log = QuietLog.create();
         LinuxDisk disk = new LinuxDisk();
         DataDir dir = new DataDir(disk, root, null, log);
@@ -136,21 +137,26 @@ class RepairsTest {
         damage.found("page 7 is damaged");
         MarkFile owed = MarkFile.ofOwedRepairs(disk, dir);
         owed.set(REMOVED_URL);
+        return new Repairs(
+                ConfigRules.conclude(
+                        new FlagParser(FlagTable.standard())
+                                .parse(List.of("--auto-repair"))
+                                .values()),
+                controls::look,
+                controls::probe,
+                controls::confirmQuorum,
+                _ -> false,
+                damage,
+                new RejoinMark(disk, dir),
+                owed,
+                0,
+                log);
+    }
+
+    /** Runs the steward for a minute, or until it restarts its member. */
+    private void run(boolean isAskedForHelp) throws Exception {
         Controls controls = new DamagedMember();
-        Repairs repairs =
-                new Repairs(
-                        ConfigRules.conclude(
-                                new FlagParser(FlagTable.standard())
-                                        .parse(List.of("--auto-repair"))
-                                        .values()),
-                        controls::look,
-                        controls::probe,
-                        _ -> false,
-                        damage,
-                        new RejoinMark(disk, dir),
-                        owed,
-                        0,
-                        log);
+        Repairs repairs = repairs(controls);
         Steward steward =
                 new Steward(
                         controls,
@@ -191,5 +197,16 @@ class RepairsTest {
 
         assertThat(taken)
                 .containsExactly(new Step.AddLearner(9, List.of(REMOVED_URL)), new Step.Restart());
+    }
+
+    @Test
+    void onlyAMemberThatHasCaughtUpConfirmsItsList() throws Exception {
+        Repairs repairs = repairs(new DamagedMember());
+        assertThat(repairs.askForRejoin(Repairs.LIST_REQUEST).join().text())
+                .isEqualTo(MemberJson.writeList(members));
+
+        appliedMembers = voters(2);
+        assertThat(repairs.askForRejoin(Repairs.LIST_REQUEST).join())
+                .isEqualTo(new Peers.Response(503, Safety.NO_QUORUM));
     }
 }
