@@ -329,25 +329,13 @@ final class CatalogRules {
         if (seated.stream().allMatch(this::stays)) {
             return;
         }
-        int voters = 0;
-        int remaining = 0;
-        for (long member : seated) {
-            if (!stays(member)) {
-                voters++;
-            } else if (!keyspace.origin().unconfirmed().contains(member)) {
-                voters++;
-                remaining++;
-            } else if (keyspace.seats().getOrDefault(member, member) != member) {
-                // The group may still count the replica that this one replaces.
-                voters++;
-            }
-        }
-        if (remaining * 2 <= voters) {
+        Voters voters = Voters.of(keyspace, this::stays);
+        if (!voters.hasMajority()) {
             throw refused(
                     "only "
-                            + remaining
+                            + voters.able()
                             + " of the "
-                            + voters
+                            + voters.all()
                             + " members that had keyspace "
                             + quoted(keyspace.name())
                             + " are still in the cluster, have a vote in it and are not leaving;"

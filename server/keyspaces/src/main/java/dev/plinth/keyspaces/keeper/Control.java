@@ -4,6 +4,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Voters;
 import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.keyspaces.catalog.Route;
 import dev.plinth.keyspaces.local.KeyspaceControl;
@@ -14,7 +15,6 @@ import dev.plinth.server.state.result.RefusedException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -177,19 +177,21 @@ final class Control implements KeyspaceControl {
         if (keyspace == null || keyspace.isExpired()) {
             return CompletableFuture.completedFuture(null);
         }
-        Set<Long> voters = new HashSet<>(keyspace.seats().keySet());
-        voters.removeAll(keyspace.origin().learners());
         Set<Long> lacking =
                 Stream.concat(Stream.of(desk.kept().report(clusterId)), survey.reports().stream())
-                        .filter(report -> report.lacksFiles() && voters.contains(report.memberId()))
+                        .filter(Report::lacksFiles)
                         .map(Report::memberId)
+                        .filter(keyspace.seats()::containsKey)
+                        .filter(member -> !keyspace.origin().learners().contains(member))
                         .collect(Collectors.toSet());
-        long able =
-                voters.stream()
-                        .filter(desk.main().members().members()::containsKey)
-                        .filter(member -> !lacking.contains(member))
-                        .count();
-        if (lacking.isEmpty() || 2 * able > voters.size()) {
+        Voters voters =
+                Voters.of(
+                        keyspace,
+                        member ->
+                                desk.main().members().members().containsKey(member)
+                                        && !desk.store().isLeaving(member)
+                                        && !lacking.contains(member));
+        if (lacking.isEmpty() || voters.hasMajority()) {
             return CompletableFuture.completedFuture(null);
         }
         return CompletableFuture.failedStage(
@@ -198,7 +200,7 @@ final class Control implements KeyspaceControl {
                         only %s of the %s voters of keyspace "%s" are still in the cluster and have its files; \
                         create a new one from a backup or from such files, with plinth ctl keyspace create --from SOURCE\
                         """
-                                .formatted(able, voters.size(), keyspace.name())));
+                                .formatted(voters.able(), voters.all(), keyspace.name())));
     }
 
     /** Never fails the call, because the keyspace is back whether or not it serves here. */

@@ -2,7 +2,6 @@ package dev.plinth.keyspaces.keeper;
 
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.server.state.storage.DamageException;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
@@ -86,10 +85,10 @@ final class Disposal {
                         desk.kept().setLacksFiles(clusterId, failure instanceof DamageException));
     }
 
+    /** An earlier replica never runs again, and a later one has no vote before it has the seat. */
     private boolean couldRun(OptionalLong replicaId, Keyspace keyspace) {
-        return replicaId.isPresent()
-                && ReplicaIds.isOn(replicaId.getAsLong(), desk.memberId())
-                && !desk.isOutdated(replicaId.getAsLong(), keyspace);
+        long member = desk.memberId();
+        return replicaId.equals(OptionalLong.of(keyspace.seats().getOrDefault(member, member)));
     }
 
     private boolean holdsRecord(Keyspace keyspace) {

@@ -39,6 +39,7 @@ final class FakeGroup {
     final Set<Long> voters = new TreeSet<>();
     final Set<Long> removed = new TreeSet<>();
     final Map<Long, Running> running = new TreeMap<>();
+    boolean promotes = true;
     private final Map<Long, FakeFiles.Stored> used = new HashMap<>();
     private final FakeCluster cluster;
     private final long clusterId;
@@ -135,7 +136,10 @@ final class FakeGroup {
                     return () -> remove(voter);
                 }
             }
-            if (running.containsKey(id) && !voters.contains(id) && !removed.contains(id)) {
+            if (promotes
+                    && running.containsKey(id)
+                    && !voters.contains(id)
+                    && !removed.contains(id)) {
                 return () -> {
                     voters.add(id);
                     changed();

@@ -492,6 +492,31 @@ class KeeperTest {
     }
 
     @Test
+    void undeleteDoesNotCountANewReplicaThatHasNoSeatYet() {
+        long id = create("shop");
+        await(one.control().delete(id, 600_000));
+        two.kill();
+        two.files.stored.put(id, new FakeFiles.Stored(ReplicaIds.next(two.id)));
+        two.start();
+        loseFiles(three, id);
+        refused("only 1 of the 3 voters", one.control().undelete(id));
+    }
+
+    @Test
+    void undeleteDoesNotCountANewReplicaThatHasNoVoteYet() {
+        long id = create("shop");
+        cluster.group(id).promotes = false;
+        await(two.control().repair(id));
+        cluster.run(60);
+        assertEquals(
+                ReplicaIds.next(two.id),
+                requireNonNull(cluster.truth().get(id)).seats().get(two.id));
+        await(one.control().delete(id, 600_000));
+        loseFiles(three, id);
+        refused("only 1 of the 3 voters", one.control().undelete(id));
+    }
+
+    @Test
     void undeleteWorksIfOneVoterHasLostItsFiles() {
         long id = create("shop");
         await(one.control().delete(id, 600_000));
