@@ -91,6 +91,9 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     /** Whether its files were changed, whether it has noticed or not. */
     boolean isInjured;
 
+    /** Whether the member knew of a leader in its steward's last complete turn. */
+    boolean hasSeenLeader;
+
     SimulatedPod(StewardSimulation world, SimulatedMember slot, HangingDisk disk, String name) {
         this.disk = disk;
         this.world = world;
@@ -383,12 +386,17 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         departure = staff.departure();
         Steward steward = staff.steward();
         member.keepUp(this::startAgain, steward::fitToLead);
-        steward.wakeWith(() ->
-                soon(() -> {
-                    var _ = steward.doWork();
-                }));
+        steward.wakeWith(() -> soon(() -> turn(steward)));
         keepTurning(steward);
         keepTurning(Objects.requireNonNull(staff.scrub()));
+    }
+
+    private void turn(Agent agent) {
+        boolean hasLeader = slot.up().member().leaderId() != 0;
+        var _ = agent.doWork();
+        if (agent instanceof Steward) {
+            hasSeenLeader = hasLeader;
+        }
     }
 
     private void keepTurning(Agent agent) {
@@ -398,7 +406,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
                         slot.call(
                                 slot.life(),
                                 () -> {
-                                    var _ = agent.doWork();
+                                    turn(agent);
                                     keepTurning(agent);
                                 }));
     }

@@ -214,9 +214,11 @@ final class StepCheck {
         count("stop");
         List<ClusterMember> voters = votersExcept(0);
         boolean isVoter = votersExcept(pod.volumeId).size() < voters.size();
+        // A pod stops after a long time without a leader, and may be elected just as it does.
+        boolean leads = pod.slot.isLeader() && pod.hasSeenLeader;
         if (isVoter
                 && voters.size() > 2
-                && (pod.slot.isLeader() || world.lasting.isActive())
+                && (leads || world.lasting.isActive())
                 && !world.wasUnwanted(pod)
                 && world.api.wasUp()
                 && 2 * able(pod, voters, false).size() > voters.size()) {
