@@ -1,5 +1,6 @@
 package dev.plinth.walio;
 
+import dev.plinth.walio.WriteAheadLog.ClosedLog;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.LostPages;

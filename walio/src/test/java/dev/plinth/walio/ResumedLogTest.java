@@ -2,6 +2,7 @@ package dev.plinth.walio;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.walio.WriteAheadLog.ClosedLog;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.io.IOException;

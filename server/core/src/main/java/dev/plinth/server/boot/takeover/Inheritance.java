@@ -2,7 +2,7 @@ package dev.plinth.server.boot.takeover;
 
 import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.shared.observe.Log;
-import dev.plinth.walio.ClosedLog;
+import dev.plinth.walio.WriteAheadLog.ClosedLog;
 import dev.plinth.walio.WritePath;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

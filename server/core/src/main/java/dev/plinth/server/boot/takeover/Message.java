@@ -2,7 +2,7 @@ package dev.plinth.server.boot.takeover;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.plinth.walio.ClosedLog;
+import dev.plinth.walio.WriteAheadLog.ClosedLog;
 import dev.plinth.walio.WritePath;
 import java.io.IOException;
 import java.net.URLDecoder;

@@ -3,7 +3,7 @@ package dev.plinth.server.boot.takeover;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.walio.ClosedLog;
+import dev.plinth.walio.WriteAheadLog.ClosedLog;
 import dev.plinth.walio.WritePath;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;

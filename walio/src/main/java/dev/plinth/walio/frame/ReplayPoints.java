@@ -1,4 +1,4 @@
-package dev.plinth.walio;
+package dev.plinth.walio.frame;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -7,14 +7,16 @@ import java.util.List;
  * The places in the current segment at which a replay may begin, about one for each MiB. Only for
  * the log's writer.
  */
-final class ReplayPoints {
+public final class ReplayPoints {
     private static final long GAP_BYTES = 1 << 20;
 
     /**
+     * A place between two records.
+     *
      * @param crc the running crc before the record at the offset
      * @param lastIndex all entries before it are at most this one, or have been overwritten
      */
-    record Point(long offset, int crc, long lastIndex) {
+    public record Point(long offset, int crc, long lastIndex) {
         static final Point START = new Point(0, 0, 0);
     }
 
@@ -23,7 +25,7 @@ final class ReplayPoints {
     private long stateOffset;
 
     /** Call this between two records. */
-    void passed(long offset, int crc, long lastIndex) {
+    public void passed(long offset, int crc, long lastIndex) {
         if (offset >= nextOffset) {
             points.add(new Point(offset, crc, lastIndex));
             nextOffset = offset + GAP_BYTES;
@@ -31,19 +33,19 @@ final class ReplayPoints {
     }
 
     /** Call this with the offset of each hard state. */
-    void stateAt(long offset) {
+    public void stateAt(long offset) {
         stateOffset = offset;
     }
 
     /** Call this when another segment begins. */
-    void clear() {
+    public void clear() {
         points.clear();
         nextOffset = 0;
         stateOffset = 0;
     }
 
     /** The last point that the newest hard state and all entries after a mark follow. */
-    Point forMark(long markIndex) {
+    public Point forMark(long markIndex) {
         for (Point point : points.reversed()) {
             if (point.offset() <= stateOffset
                     && Long.compareUnsigned(point.lastIndex(), markIndex) <= 0) {
