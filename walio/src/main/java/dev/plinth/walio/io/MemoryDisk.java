@@ -54,6 +54,14 @@ public final class MemoryDisk implements Disk, AutoCloseable {
                 file("open", path).systemPath(), path, mode, wanted.toArray(new OpenFlag[0]));
     }
 
+    /**
+     * A name under which this process can open a file without a {@link Disk}. Do not use it after
+     * the file is removed or the disk is closed, because it may then mean any other file.
+     */
+    public synchronized Path systemPath(Path path) throws IOException {
+        return file("open", path).systemPath();
+    }
+
     private static File create(Path path) throws PosixException {
         if (!OptionalCall.MEMFD_CREATE.isSafe()) {
             throw failure("memfd_create", path, Errno.EPERM);

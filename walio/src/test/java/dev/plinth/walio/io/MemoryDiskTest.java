@@ -7,11 +7,13 @@ import static dev.plinth.walio.io.OpenFlag.TRUNCATE;
 import static dev.plinth.walio.io.OpenFlag.WRITE;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,6 +46,17 @@ class MemoryDiskTest {
         }
         for (int count : successes) {
             assertTrue(count > 10);
+        }
+    }
+
+    @Test
+    void theJdkReadsAFileUnderItsSystemPath() throws IOException {
+        try (MemoryDisk disk = new MemoryDisk()) {
+            Path path = Path.of("/file");
+            append(disk.open(path, Disk.OWNER_FILE, WRITE, CREATE), "text");
+            assertTrue(Files.readString(disk.systemPath(path)).startsWith("text"));
+            disk.unlink(path);
+            assertThrows(PosixException.class, () -> disk.systemPath(path));
         }
     }
 
