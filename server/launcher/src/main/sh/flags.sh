@@ -205,11 +205,12 @@ collector_flags() {
 }
 
 # Allows the warm-up (class WarmUp), and tells it how much CPU time there is. It needs the optimizing compiler to be of
-# use. Its scratch members need memory, 40 threads and 100 files, which the real member must not lack then.
+# use. Its scratch members need memory, 40 threads and 120 files, which the real member must not lack then. Clients may
+# take all but 150 files, so the limit must give the warm-up time to notice them (class Headroom).
 warm_up_flags() {
   ! user_sets -Xint || return 0
   ! user_value -XX:TieredStopAtLevel= || [ "$value" = 4 ] || return 0
-  [ "$memory_mib" -ge 500 ] && [ "$heap_mib" -ge 120 ] && [ "$files" -ge 1024 ] || return 0
+  [ "$memory_mib" -ge 500 ] && [ "$heap_mib" -ge 120 ] && [ "$files" -ge 4096 ] || return 0
   [ "$tasks" -ge $((member_tasks + 4 * millicores / 1000 + 40)) ] || return 0
   defaults "-Dplinth.warmUp.millicores=$millicores"
 }

@@ -148,6 +148,13 @@ class JvmFlagsTest {
     }
 
     @Test
+    void aLowLimitOnFilesLeavesOutTheWarmUp() throws IOException {
+        assertThat(words("files=1024; server_flags", Map.of()))
+                .contains("-XX:+ExitOnOutOfMemoryError")
+                .noneMatch(flag -> flag.contains("warmUp"));
+    }
+
+    @Test
     void aLowLimitOnMemoryOrTasksLeavesOutTheWarmUp() throws IOException {
         write("sys/fs/cgroup/memory.max", Long.toString(512 << 20));
         assertThat(flags("PLINTH_JAVA_OPTS", "")).anyMatch(flag -> flag.contains("warmUp"));

@@ -81,7 +81,8 @@ final class ScratchClient implements AutoCloseable {
                             connection.pipeline().addLast(responses);
                         });
         if (!connecting.await(LIMIT_SECONDS, TimeUnit.SECONDS) || !connecting.isSuccess()) {
-            throw new IOException("cannot connect to a scratch member", connecting.cause());
+            String reason = connecting.isDone() ? String.valueOf(connecting.cause()) : "timeout";
+            throw new IOException("cannot connect to a scratch member: " + reason);
         }
         ScratchClient client = new ScratchClient(connecting.getNow(), responses);
         ByteBuf preface = Http2CodecUtil.connectionPrefaceBuf();

@@ -33,9 +33,6 @@ import io.netty.channel.EventLoop;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
@@ -96,7 +93,6 @@ final class ScratchCluster implements AutoCloseable {
     private static final int SEGMENT_BYTES = 4 << 20;
     private static final int BUFFER_BYTES = 256 << 10;
     private static final int DATABASE_BYTES = 1 << 20;
-    private static final Path DESCRIPTORS = Path.of("/proc/self/fd");
     private static final String THREADS = "warm-up-";
     private static final int START_POLLS_MAX = 10_000;
     private static final Duration START_POLL = Duration.ofMillis(5);
@@ -180,25 +176,7 @@ final class ScratchCluster implements AutoCloseable {
             MemorySegment bytes = arena.allocateFrom(text);
             file.pwrite(bytes.asSlice(0, text.length()), 0);
         }
-        long inode = disk.status(path).inode();
-        try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(DESCRIPTORS)) {
-            for (Path descriptor : descriptors) {
-                if (isMemoryFile(descriptor, inode)) {
-                    return descriptor;
-                }
-            }
-        }
-        throw new IOException("the certificate is not in " + DESCRIPTORS);
-    }
-
-    private static boolean isMemoryFile(Path descriptor, long inode) throws IOException {
-        try {
-            return Files.readSymbolicLink(descriptor).toString().startsWith("/memfd:")
-                    && Files.getAttribute(descriptor, "unix:ino").equals(inode);
-        } catch (NoSuchFileException _) {
-            // Another thread has closed it.
-            return false;
-        }
+        return disk.systemPath(path);
     }
 
     private ScratchHost host(Disk disk) {
@@ -276,7 +254,7 @@ final class ScratchCluster implements AutoCloseable {
     }
 
     private void awaitServing(List<ScratchHost.Started> members, Pace pace)
-            throws StartException, InterruptedException {
+            throws StartException, IOException, InterruptedException {
         int polls = 0;
         for (ScratchHost.Started member : members) {
             while (!member.servesClients().getAsBoolean()) {

@@ -1,6 +1,6 @@
 package dev.plinth.server.boot.warmup;
 
-import com.sun.management.OperatingSystemMXBean;
+import com.sun.management.UnixOperatingSystemMXBean;
 import dev.plinth.server.clients.gateway.HttpGateway;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.lifecycle.StartException;
@@ -47,14 +47,20 @@ final class ScratchWork implements WarmUp.Work {
     @Override
     public void allCalls(boolean isAlone, BooleanSupplier isWanted)
             throws StartException, IOException, GeneralSecurityException, InterruptedException {
-        var system = (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
+        var system = (UnixOperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
+        Headroom headroom = Headroom.ofProcess(system, clock);
         try (RunQueue machine = RunQueue.open(Path.of("/"))) {
             SpareTime spare =
                     new SpareTime(
                             millicores, clock, system::getProcessCpuTime, machine::hasIdleCore);
             Pace pace =
                     () -> {
-                        for (require(isWanted); !spare.exists(); require(isWanted)) {
+                        while (true) {
+                            require(isWanted);
+                            headroom.require();
+                            if (spare.exists()) {
+                                return;
+                            }
                             Thread.sleep(PAUSE);
                         }
                     };

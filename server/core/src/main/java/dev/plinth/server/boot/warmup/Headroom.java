@@ -1,0 +1,55 @@
+package dev.plinth.server.boot.warmup;
+
+import com.sun.management.UnixOperatingSystemMXBean;
+import dev.plinth.walio.io.Clock;
+import java.io.IOException;
+import java.util.function.LongSupplier;
+
+/**
+ * Ends a warm-up before the real member lacks heap or file descriptors. The member's limits give
+ * nearly all of both to its clients, and do not count the scratch members. One thread.
+ */
+final class Headroom {
+    /** Counting takes time in proportion to the number of connections. */
+    static final long COUNT_NANOS = 1_000_000_000;
+
+    /** How much of something is in use, and how much there may be. */
+    record Usage(LongSupplier used, long max) {}
+
+    private final Usage heap;
+    private final Usage descriptors;
+    private final Clock clock;
+    private long nextCountNanos;
+
+    Headroom(Usage heap, Usage descriptors, Clock clock) {
+        this.heap = heap;
+        this.descriptors = descriptors;
+        this.clock = clock;
+        this.nextCountNanos = clock.monotonicNanos();
+    }
+
+    static Headroom ofProcess(UnixOperatingSystemMXBean system, Clock clock) {
+        Runtime jvm = Runtime.getRuntime();
+        return new Headroom(
+                new Usage(() -> jvm.totalMemory() - jvm.freeMemory(), jvm.maxMemory()),
+                new Usage(system::getOpenFileDescriptorCount, system.getMaxFileDescriptorCount()),
+                clock);
+    }
+
+    /**
+     * @throws IOException if the scratch members have to stop
+     */
+    void require() throws IOException {
+        // This includes garbage, which may be a third of a small heap.
+        if (heap.used().getAsLong() > heap.max() / 4 * 3) {
+            throw new IOException("three quarters of the heap are in use");
+        }
+        long now = clock.monotonicNanos();
+        if (now - nextCountNanos >= 0) {
+            nextCountNanos = now + COUNT_NANOS;
+            if (descriptors.used().getAsLong() > descriptors.max() / 2) {
+                throw new IOException("half of the file descriptors are in use");
+            }
+        }
+    }
+}
