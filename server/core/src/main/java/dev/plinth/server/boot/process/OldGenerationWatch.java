@@ -24,8 +24,8 @@ public final class OldGenerationWatch {
     /** How much the old generation may always grow before we collect it. */
     static final long GROWTH_BYTES_MIN = 256L << 20;
 
-    /** The same after {@link #QUIET_TURNS} turns without an operation. */
-    static final long QUIET_GROWTH_BYTES_MIN = 64L << 20;
+    /** The same after {@link #QUIET_TURNS} turns without an operation. A warm-up may leave more. */
+    static final long QUIET_GROWTH_BYTES_MIN = 16L << 20;
 
     static final int QUIET_TURNS = 10;
 

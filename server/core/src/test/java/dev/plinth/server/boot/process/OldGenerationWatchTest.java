@@ -60,6 +60,17 @@ class OldGenerationWatchTest {
     }
 
     @Test
+    void anIdleMemberCollectsWhatTheWarmUpHasLeft() {
+        OldGenerationWatch watch = watch();
+        alive = 12 * MIB;
+        used = 36 * MIB;
+        for (int turn = 0; turn < OldGenerationWatch.QUIET_TURNS; turn++) {
+            watch.turn();
+        }
+        assertThat(collections).hasValue(1);
+    }
+
+    @Test
     void shrinkingTriggersNoCollection() {
         assertThat(collectionsAfterTurnWith(10, 1000)).isZero();
     }
