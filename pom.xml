@@ -95,7 +95,7 @@
     <it.tags>main &amp; !gate</it.tags>
     <!-- How many JVMs run process tests side by side. These tests spend much of their time waiting. -->
     <it.forks>3</it.forks>
-    <!-- Like test.compiler, for the members that process tests start. .ci/release runs them as users do: -Dit.compiler= -->
+    <!-- Like test.compiler, for the members that process tests start. .ci/release gives them the optimizing compiler. -->
     <it.compiler>-XX:TieredStopAtLevel=1</it.compiler>
     <!-- A process test that timed out runs once more. OnlyTimeoutsRepeat, in walio's tests, keeps all others from it. -->
     <failsafe.rerunFailingTestsCount>1</failsafe.rerunFailingTestsCount>
@@ -708,7 +708,8 @@
       </activation>
       <properties>
         <it.tags>any() | none()</it.tags>
-        <it.compiler></it.compiler>
+        <!-- As in .ci/release: the optimizing compiler, but only the first calls of the warm-up. -->
+        <it.compiler>-Dplinth.warmUp.millicores=1000</it.compiler>
         <skip.unit.tests>true</skip.unit.tests>
       </properties>
     </profile>

@@ -76,6 +76,7 @@ class MemoryBudgetIT {
                 ServerProcess.plinthIn(
                         Map.of("PLINTH_JAVA_OPTS", "-Xmx" + HEAP_MEBIBYTES + "m"),
                         dir,
+                        "--warm-up=false",
                         "--memory-budget-bytes=" + BUDGET_BYTES);
         channel =
                 NettyChannelBuilder.forTarget(plinth.endpoint())
