@@ -29,6 +29,9 @@ public final class Departure implements Duty {
     /** Long enough for an election. After that, a restart may be what the cluster needs. */
     private static final long LEADERLESS_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
 
+    /** A process that is paused sees no leader and holds no election, so that time is left out. */
+    private static final long TURN_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
+
     /** A pod that misses a scale-down takes its vote with it, so one failure is not enough. */
     private static final int SIZE_ATTEMPTS = 3;
 
@@ -38,7 +41,8 @@ public final class Departure implements Duty {
     private volatile boolean isBegun;
     private volatile @Nullable SetSize size;
     private long surveyAt;
-    private long leaderSeenAt;
+    private long lastTurnAt;
+    private long leaderlessNanos;
     private long removalDueAt = NEVER;
 
     public Departure(Pod pod) {
@@ -56,8 +60,11 @@ public final class Departure implements Duty {
     @Override
     public boolean isDue(Situation here, long now) {
         if (!isBegun || here.hasLeader()) {
-            leaderSeenAt = now;
+            leaderlessNanos = 0;
+        } else {
+            leaderlessNanos += Math.min(now - lastTurnAt, TURN_NANOS_MAX);
         }
+        lastTurnAt = now;
         if (pod.hasEnded()) {
             mayStop.complete(null);
         } else if (now >= removalDueAt && mayStop.complete(null)) {
@@ -102,7 +109,7 @@ public final class Departure implements Duty {
         // Without a size, the release or its namespace may be gone.
         if (known == null
                 || known.wanted() == 0
-                || now - leaderSeenAt > LEADERLESS_NANOS_MAX
+                || leaderlessNanos > LEADERLESS_NANOS_MAX
                 || !new Safety(survey).isWorthStaying()) {
             mayStop.complete(null);
             return new Step.Wait("");
