@@ -37,7 +37,7 @@ public final class KeyspaceSwitch {
     private static final long DEFAULT_QUOTA_BYTES = 2L << 30;
     private static final Duration LIMIT = Duration.ofMinutes(2);
     private static final long POLL_NANOS = 100_000_000L;
-    private static final MethodDescriptor<StringValue, StringValue> CHANGE =
+    public static final MethodDescriptor<StringValue, StringValue> CHANGE =
             InsightCalls.DU.toBuilder().setFullMethodName("plinth.Keyspaces/Change").build();
 
     private final List<String> command;

@@ -11,8 +11,13 @@ import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.WriteAheadLog.ClosedLog;
 import dev.plinth.walio.WritePath;
 import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.LinuxDisk;
+import dev.plinth.walio.io.LockKind;
+import dev.plinth.walio.io.OpenFlag;
 import java.io.EOFException;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -34,6 +39,9 @@ import org.jspecify.annotations.Nullable;
 public final class HandOver {
     private static final Duration INDEX_LIMIT = Duration.ofMinutes(1);
     private static final Duration SNAPSHOT_LIMIT = Duration.ofSeconds(2);
+
+    /** A silent connection keeps later ones waiting. */
+    private static final Duration HELLO_LIMIT = Duration.ofSeconds(10);
 
     /** How long a failed process may take to end. */
     private static final Duration END_LIMIT = Duration.ofSeconds(30);
@@ -89,7 +97,8 @@ public final class HandOver {
                     LinkListener.open(
                             member.around().dir().root(), loops, link -> accepted(link, member));
         } catch (IOException e) {
-            log.warn(
+            // No warning, because most members are never taken over.
+            log.info(
                     "cannot listen for a take-over; one would stop this member with SIGTERM",
                     "error",
                     e.getMessage());
@@ -138,8 +147,15 @@ public final class HandOver {
     }
 
     private void converse(Link link, OpenedMember member) throws IOException {
+        link.limitWaits(HELLO_LIMIT);
         Message hello = link.receive();
         hello.require(Link.HELLO);
+        Path dataDir = member.around().dir().root();
+        if (isUnlocked(dataDir)) {
+            link.send(Message.of(Link.REFUSED, "reason", "no take-over has locked " + dataDir));
+            return;
+        }
+        link.limitWaits(Polling.FOR_EVER);
         if (!List.of(hello.text("versions").split(",", -1)).contains(Link.VERSION)) {
             String reason =
                     "Plinth "
@@ -160,6 +176,21 @@ public final class HandOver {
             log.info("hand-over: stopping", "new-pid", link.peer().pid());
             sockets.keep(wanted);
             lifecycle.startAgain(/* isRepair= */ false);
+        }
+    }
+
+    /**
+     * The user alone proves little: root in any container on the host's network can connect. The
+     * lock that {@link TakeOver} holds needs access to the directory.
+     */
+    private static boolean isUnlocked(Path dataDir) throws IOException {
+        try (DiskFile directory = new LinuxDisk().open(dataDir, 0, OpenFlag.READ)) {
+            try {
+                return directory.tryLock(LockKind.FLOCK_SHARED);
+            } catch (IOException _) {
+                // Then the new process cannot lock it either.
+                return false;
+            }
         }
     }
 

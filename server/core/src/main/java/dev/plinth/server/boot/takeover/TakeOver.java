@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  * old process serves. Then it makes that one stop, and the member starts with what it has left.
  *
  * <p>The locks of the database and of the log keep two processes from writing, as at any start. The
- * lock of the data directory only keeps two take-overs apart.
+ * lock of the data directory keeps two take-overs apart, and the old process hands over only while
+ * it is held.
  */
 public final class TakeOver {
     /** For tests: the step after which this process waits until the old one has ended. */

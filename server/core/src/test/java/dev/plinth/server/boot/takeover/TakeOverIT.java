@@ -4,24 +4,44 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.StringValue;
 import dev.plinth.api.etcdserverpb.CompactionRequest;
+import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
+import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.api.etcdserverpb.LeaseTimeToLiveRequest;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.Http;
+import dev.plinth.server.harness.KeyspaceSwitch;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.harness.SteadyWriter;
+import dev.plinth.server.shared.sockets.ListeningSocket;
+import dev.plinth.walio.io.SystemClock;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.ClientCalls;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -30,6 +50,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A new process replaces a running one, or leaves it alone. */
 class TakeOverIT {
     private static final Duration LIMIT = Duration.ofMinutes(1);
+    private static final long PACE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
 
     @TempDir Path dir;
@@ -81,6 +102,127 @@ class TakeOverIT {
                                                     .build())
                                     .getTTL())
                     .isPositive();
+        }
+    }
+
+    @Test
+    void keyspaceKeepsItsPortAndFailsNoCall() throws Exception {
+        int port = LoopbackPorts.free();
+        ManagedChannel shop =
+                NettyChannelBuilder.forAddress("127.0.0.1", port).usePlaintext().build();
+        try (ClusterNode node = alone(ClusterNode.plinth("m", dir), "--warm-up=false")) {
+            createKeyspace(node, port);
+            var _ = put(shop, true);
+            try (GaplessWatch watch = new GaplessWatch(shop, "steady/", 1)) {
+                var _ = watch.await(1, 2);
+                // The second one gets a socket that was inherited already.
+                for (int i = 0; i < 2; i++) {
+                    CompletableFuture<Void> replaced = CompletableFuture.runAsync(node::takeOver);
+                    try {
+                        while (!replaced.isDone()) {
+                            var _ = put(shop, false);
+                            LockSupport.parkNanos(PACE_NANOS);
+                        }
+                    } finally {
+                        replaced.join();
+                    }
+                }
+                long last = put(shop, false);
+                assertThat(watch.await(2, last))
+                        .isEqualTo(LongStream.rangeClosed(2, last).boxed().toList());
+            }
+            assertThat(node.revision()).isOne();
+        } finally {
+            shop.shutdownNow();
+        }
+    }
+
+    private static void createKeyspace(ClusterNode node, int port) {
+        String change =
+                """
+                {"action": "CREATE", "keyspace": "shop", "settings": {"quotaBytes": 100000000,
+                 "address": {"port": %d, "serverNames": [], "clientNames": []}}}
+                """
+                        .formatted(port);
+        var _ =
+                ClientCalls.blockingUnaryCall(
+                        node.channel(),
+                        KeyspaceSwitch.CHANGE,
+                        CallOptions.DEFAULT.withDeadlineAfter(LIMIT),
+                        StringValue.of(change));
+    }
+
+    /** Returns the revision. */
+    private static long put(Channel channel, boolean waitsForPort) {
+        var keys = KVGrpc.newBlockingStub(channel).withDeadlineAfter(LIMIT);
+        return (waitsForPort ? keys.withWaitForReady() : keys)
+                .put(PutRequest.newBuilder().setKey(ByteString.copyFromUtf8("steady/key")).build())
+                .getHeader()
+                .getRevision();
+    }
+
+    @Test
+    void keepAliveStreamEndsAndTheNextOneRenewsTheLease() throws Exception {
+        try (ClusterNode node = alone(ClusterNode.plinth("m", dir), "--warm-up=false")) {
+            var leases = LeaseGrpc.newBlockingV2Stub(node.channel());
+            long lease =
+                    leases.withWaitForReady()
+                            .leaseGrant(LeaseGrantRequest.newBuilder().setTTL(600).build())
+                            .getID();
+            var renewal = LeaseKeepAliveRequest.newBuilder().setID(lease).build();
+            var before = leases.leaseKeepAlive();
+            assertThat(before.write(renewal)).isTrue();
+            assertThat(before.read(LIMIT.toSeconds(), TimeUnit.SECONDS).getTTL()).isEqualTo(600);
+            ServerProcess old = node.process();
+
+            node.takeOver();
+
+            assertThat(old.log()).noneMatch(line -> line.contains("stopped waiting for running"));
+            assertThatThrownBy(() -> before.read(LIMIT.toSeconds(), TimeUnit.SECONDS))
+                    .hasMessageStartingWith("UNAVAILABLE");
+            var after = leases.leaseKeepAlive();
+            assertThat(after.write(renewal)).isTrue();
+            assertThat(after.read(LIMIT.toSeconds(), TimeUnit.SECONDS).getTTL()).isEqualTo(600);
+        }
+    }
+
+    @Test
+    void memberRunsWithoutItsSocketAndOffersNothingWithoutTheLock() throws Exception {
+        Path data = Files.createDirectory(dir.resolve("m"));
+        try (ClusterNode node = ClusterNode.plinth("m", dir)) {
+            try (SocketLoops loops = SocketLoops.open(1);
+                    ListeningSocket _ = LinkListener.open(data, loops, Link::close)) {
+                alone(node, "--warm-up=false").process().awaitLine("cannot listen for a take-over");
+            }
+            try (ServerProcess old = node.process()) {
+                node.follow(node.startBeside("")).awaitStartLine("take-over: complete");
+                var _ = old.awaitExit();
+                assertThat(old.log()).anyMatch(line -> line.contains("\"signal\":\"terminated\""));
+            }
+
+            // The member begins to listen in the background.
+            AtomicReference<Link> connected = new AtomicReference<>();
+            assertThat(Polling.until(() -> connects(data, connected), LIMIT, new SystemClock()))
+                    .isTrue();
+            try (Link link = connected.get()) {
+                link.limitWaits(LIMIT);
+                link.send(Message.of(Link.HELLO, "versions", Link.VERSION));
+                assertThatThrownBy(() -> link.receive().require(Link.SOCKET))
+                        .hasMessageContaining("no take-over has locked");
+            }
+            assertThat(node.revision()).isOne();
+        }
+    }
+
+    private static boolean connects(Path data, AtomicReference<Link> result) {
+        try {
+            Link link = Link.connect(data);
+            if (link != null) {
+                result.set(link);
+            }
+            return link != null;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
@@ -187,6 +329,8 @@ class TakeOverIT {
 
     private static void fails(ClusterNode node, String javaOption, String reason, String... flags) {
         try (ServerProcess next = node.startBeside(javaOption, flags)) {
+            // A start may take longer than a stop.
+            next.awaitStartLine("\"fatal\"");
             assertThat(next.awaitExit()).isOne();
             assertThat(next.log())
                     .anyMatch(line -> line.contains("\"fatal\"") && line.contains(reason));
