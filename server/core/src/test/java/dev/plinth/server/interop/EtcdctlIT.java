@@ -2,7 +2,6 @@ package dev.plinth.server.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Timeout;
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.KeyspaceSwitch;
@@ -20,6 +19,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**

@@ -4,9 +4,6 @@ import static dev.plinth.keyspaces.replica.SmallDisk.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.TimeUnit;
-import java.nio.file.Path;
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
@@ -17,7 +14,10 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.memory.FolderSize;
 import dev.plinth.keyspaces.replica.TestHost.Watched;
 import io.grpc.Status;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 
 /** What a tenant can take of the disk besides its database. */

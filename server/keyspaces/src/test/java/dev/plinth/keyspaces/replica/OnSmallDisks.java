@@ -2,7 +2,6 @@ package dev.plinth.keyspaces.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.memory.DiskShare;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.CompactionRequest;
@@ -14,6 +13,7 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.TestHost.Watched;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.shared.memory.DiskShare;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;

@@ -1,11 +1,11 @@
 package dev.plinth.keyspaces.replica;
 
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Set;
 import dev.plinth.keyspaces.memory.FolderSize;
 import dev.plinth.walio.io.FileSystemStatus;
 import dev.plinth.walio.io.LinuxDisk;
 import java.nio.file.Path;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** A real folder that claims to be a file system of 1,000 MiB, with a reserve of 100. */
 final class SmallDisk extends ForwardingDisk {
