@@ -128,6 +128,9 @@ public final class SimulatedNetwork {
 
     private final long[][] entriesArrived;
 
+    /** When the last entries arrive that were sent before their link held up entries. */
+    private final long[][] earlierEntriesArrived;
+
     /** When a member has read the backlog that another one sent during a pause. */
     private final long[][] backlogRead;
 
@@ -155,6 +158,7 @@ public final class SimulatedNetwork {
         this.slowLinks = new SlowLink[slots.length][slots.length];
         this.entriesSent = new long[slots.length][slots.length];
         this.entriesArrived = new long[slots.length][slots.length];
+        this.earlierEntriesArrived = new long[slots.length][slots.length];
         for (SlowLink[] row : slowLinks) {
             Arrays.fill(row, SlowLink.NONE);
         }
@@ -427,14 +431,17 @@ public final class SimulatedNetwork {
         if (hasEntries && (link.holdsUpEntries() || entriesArrived[from][to] > time.now())) {
             long sent = Math.max(time.now(), entriesSent[from][to]) + link.transferNanos(bytes);
             entriesSent[from][to] = sent;
-            entriesArrived[from][to] =
-                    Math.max(sent + nanos + link.lagNanos(), entriesArrived[from][to] + 1);
+            long ahead = Math.max(entriesArrived[from][to], earlierEntriesArrived[from][to]);
+            entriesArrived[from][to] = Math.max(sent + nanos + link.lagNanos(), ahead + 1);
             return entriesArrived[from][to];
         }
         if (isFaulty && random.nextDouble() < options.reordering()) {
             return time.now() + nanos;
         }
         lastArrival[from][to] = Math.max(time.now() + nanos, lastArrival[from][to] + 1);
+        if (hasEntries) {
+            earlierEntriesArrived[from][to] = lastArrival[from][to];
+        }
         return lastArrival[from][to];
     }
 
