@@ -11,11 +11,13 @@ import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -73,12 +75,12 @@ final class KeyspaceOperator {
         switch (random.nextInt(16)) {
             case 0 -> create(anyName(), null);
             case 1 -> store.save(saved -> create(anyName(), saved));
-            case 2 -> store.save(saved -> restore(tenant.name, saved));
+            case 2 -> store.save(saved -> restore(this::anyMember, tenant.name, saved));
             case 3, 4 -> delete(pick(all));
             case 5, 6 -> undelete(pick(deleted.isEmpty() ? all : deleted));
             case 7 -> {
                 if (!world.injuries.endanger(tenant)) {
-                    repair(SimulatedMember.any(world.machines, random), tenant);
+                    repair(anyMember(), tenant);
                 }
             }
             case 8, 11 -> update(tenant, pick(List.of(0L, TINY_QUOTA, TIGHT_QUOTA)));
@@ -94,6 +96,19 @@ final class KeyspaceOperator {
 
     private <T> T pick(List<T> from) {
         return from.get(random.nextInt(from.size()));
+    }
+
+    private SimulatedMember anyMember() {
+        return SimulatedMember.any(world.machines, random);
+    }
+
+    private SimulatedMember anyVoter() {
+        List<Long> learners = world.members().confState().learners();
+        return SimulatedMember.any(
+                Arrays.stream(world.machines)
+                        .filter(each -> !(each.isEnrolled() && learners.contains(each.memberId())))
+                        .toArray(SimulatedMember[]::new),
+                random);
     }
 
     private String anyName() {
@@ -162,14 +177,18 @@ final class KeyspaceOperator {
                 });
     }
 
-    /** Restores a keyspace from a snapshot of one of its replicas. */
+    /**
+     * Restores a keyspace from a snapshot of one of its replicas. The call goes to a voter, as a
+     * learner's refusal would advise.
+     */
     void restore(Tenant tenant) {
-        tenant.store.save(saved -> restore(tenant.name, saved));
+        tenant.store.save(saved -> restore(this::anyVoter, tenant.name, saved));
     }
 
-    private void restore(String name, CheckedStore.Saved from) {
+    private void restore(Supplier<SimulatedMember> by, String name, CheckedStore.Saved from) {
         long keepMillis = anyKeepMillis();
         call(
+                by.get(),
                 "restore",
                 name,
                 (process, control) -> {
@@ -236,7 +255,7 @@ final class KeyspaceOperator {
 
     /** Removes a member from the cluster, unless such a call is under way. */
     void remove(long memberId) {
-        SimulatedMember machine = SimulatedMember.any(world.machines, random);
+        SimulatedMember machine = anyMember();
         if (isRemoving || !machine.isUp() || machine.member().isLearner()) {
             return;
         }
@@ -302,7 +321,7 @@ final class KeyspaceOperator {
     }
 
     private void call(String verb, String object, Call call) {
-        call(SimulatedMember.any(world.machines, random), verb, object, call);
+        call(anyMember(), verb, object, call);
     }
 
     private void call(SimulatedMember machine, String verb, String object, Call call) {
