@@ -123,6 +123,19 @@ final class OtherProcess {
         return handle.map(ProcessHandle::destroy).orElse(false) || hasEnded();
     }
 
+    /** Sends SIGKILL. Returns false if that is not allowed, or the process is not visible. */
+    boolean kill() {
+        return handle.map(ProcessHandle::destroyForcibly).orElse(false);
+    }
+
+    /**
+     * Whether its end has begun. Linux takes its memory first. It may then still have locks and
+     * ports, although {@code /proc} shows none of its files.
+     */
+    boolean isEnding() {
+        return status("VmSize:", 1, "").isEmpty() || hasEnded();
+    }
+
     /** Whether it has closed all its files. Its parent need not have noticed yet. */
     boolean hasEnded() {
         return !handle.map(ProcessHandle::isAlive).orElse(false)

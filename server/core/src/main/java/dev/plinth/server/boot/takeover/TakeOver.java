@@ -101,7 +101,7 @@ public final class TakeOver {
             }
             reached("checked", process);
             warmUp.run();
-            return replace();
+            return replace(process);
         } catch (IOException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
         }
@@ -155,13 +155,41 @@ public final class TakeOver {
     }
 
     /** Looks again, because much can happen during a warm-up. */
-    private Inheritance replace() throws IOException, StartException {
+    private @Nullable Predecessor findAgain(OtherProcess known) throws IOException, StartException {
+        try {
+            Predecessor old = findAndCheck();
+            if (old != null || !known.isEnding()) {
+                return old;
+            }
+        } catch (IOException | StartException e) {
+            if (!known.isEnding()) {
+                throw e;
+            }
+        }
+        // What a killed process still holds must neither refuse the take-over nor fail the start.
+        boolean _ = known.awaitEnd(END_LIMIT, clock);
+        return findAndCheck();
+    }
+
+    private @Nullable Predecessor findAndCheck() throws IOException, StartException {
         Predecessor old = Predecessor.find(dir);
+        if (old != null) {
+            try {
+                check(old);
+            } catch (StartException e) {
+                old.close();
+                throw e;
+            }
+        }
+        return old;
+    }
+
+    private Inheritance replace(OtherProcess known) throws IOException, StartException {
+        Predecessor old = findAgain(known);
         if (old == null) {
             return nobodyThere();
         }
         try {
-            check(old);
             // The start must not stop for the garbage of the warm-up.
             System.gc();
             reached("warm", old.process());
