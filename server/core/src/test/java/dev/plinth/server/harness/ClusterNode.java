@@ -92,6 +92,13 @@ public final class ClusterNode implements AutoCloseable {
         return new ClusterNode(name, false, root, "127.0.0." + (number + 1), runner, clientPort);
     }
 
+    /**
+     * A Plinth member that starts through a wrapper, which runs the command in its last arguments.
+     */
+    public static ClusterNode plinthBy(List<String> runner, String name, Path root) {
+        return new ClusterNode(name, false, root, LOOPBACK, runner);
+    }
+
     /** A Plinth member on its own host. */
     public static ClusterNode plinthOn(Namespaces network, int host, String name, Path root) {
         return new ClusterNode(name, false, root, network.address(host), network.runOn(host));

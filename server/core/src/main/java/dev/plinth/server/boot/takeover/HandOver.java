@@ -4,6 +4,7 @@ import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.shared.config.Build;
+import dev.plinth.server.shared.config.GoDuration;
 import dev.plinth.server.shared.config.ServerConfig;
 import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.shared.sockets.ListeningSocket;
@@ -17,6 +18,7 @@ import dev.plinth.walio.io.LockKind;
 import dev.plinth.walio.io.OpenFlag;
 import java.io.EOFException;
 import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,11 +26,11 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +45,9 @@ public final class HandOver {
     /** A silent connection keeps later ones waiting. */
     private static final Duration HELLO_LIMIT = Duration.ofSeconds(10);
 
+    /** For tests: replaces the limit of the new process's start, in milliseconds. */
+    private static final String START_LIMIT_PROPERTY = "plinth.take-over.start-limit";
+
     /** How long a failed process may take to end. */
     private static final Duration END_LIMIT = Duration.ofSeconds(30);
 
@@ -52,7 +57,8 @@ public final class HandOver {
      */
     private static final long LINGER_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
-    private record Successor(Link link, long pid, OpenedMember member) {}
+    private record Successor(
+            Link link, OtherProcess process, Duration limit, OpenedMember member) {}
 
     private final SocketTable sockets;
     private final Lifecycle lifecycle;
@@ -69,8 +75,8 @@ public final class HandOver {
                     new LinkedBlockingQueue<>(),
                     Thread.ofPlatform().daemon().name("hand-over").factory());
 
-    // Guarded by this.
-    private boolean isStopping;
+    // Completed and changed under this lock.
+    private final CompletableFuture<Void> stopping = new CompletableFuture<>();
     private final Set<Link> links = new HashSet<>();
 
     private volatile @Nullable ListeningSocket listener;
@@ -106,7 +112,7 @@ public final class HandOver {
     }
 
     private synchronized void accepted(Link link, OpenedMember member) {
-        if (isStopping) {
+        if (stopping.isDone()) {
             link.close();
         } else {
             links.add(link);
@@ -114,13 +120,9 @@ public final class HandOver {
         }
     }
 
-    private synchronized boolean isStopping() {
-        return isStopping;
-    }
-
     private void stopListening() {
         synchronized (this) {
-            isStopping = true;
+            stopping.complete(null);
             links.forEach(Link::close);
         }
         worker.close();
@@ -170,8 +172,14 @@ public final class HandOver {
         link.receive().require(Link.PREPARE);
         log.info("hand-over: preparing", "new-pid", link.peer().pid());
         shortenNextStart(member);
-        link.send(Message.of(Link.PREPARED));
-        List<ListeningSocket> wanted = awaitSwitch(link, offered);
+        List<ListeningSocket> wanted;
+        try {
+            link.send(Message.of(Link.PREPARED));
+            wanted = awaitSwitch(link, offered);
+        } catch (EOFException e) {
+            // Unlike an earlier end, this one belongs in the log.
+            throw new IOException(e.getMessage(), e);
+        }
         if (becomesSuccessor(link, member)) {
             log.info("hand-over: stopping", "new-pid", link.peer().pid());
             sockets.keep(wanted);
@@ -195,13 +203,20 @@ public final class HandOver {
     }
 
     private synchronized boolean becomesSuccessor(Link link, OpenedMember member) {
-        if (isStopping) {
+        if (!stopping.complete(null)) {
             return false;
         }
-        isStopping = true;
         links.remove(link);
-        successor = new Successor(link, link.peer().pid(), member);
+        successor =
+                new Successor(
+                        link, new OtherProcess(link.peer().pid()), startLimit(member), member);
         return true;
+    }
+
+    /** A start may read, hash or defragment the whole database, and the disk may be slow. */
+    private static Duration startLimit(OpenedMember member) {
+        Duration limit = Duration.ofMinutes(1 + (member.backend().get().sizeBytes() >> 30));
+        return Duration.ofMillis(Long.getLong(START_LIMIT_PROPERTY, limit.toMillis()));
     }
 
     /** Returns the sockets that it has sent, in their order. */
@@ -246,31 +261,33 @@ public final class HandOver {
         return wanted;
     }
 
-    /** Does now what the stop and the next start would do while clients wait. */
+    /**
+     * Does now what the stop and the next start would do while clients wait. The hand-over also
+     * works if this does not finish.
+     */
     private void shortenNextStart(OpenedMember member) {
+        if (member.backend().get().damage() != null) {
+            return;
+        }
         // This ends with a checkpoint. The snapshot needs one too, but writes wait for that.
         if (member.backend().get().indexSupport().isAvailable()) {
             var saved = member.store().compactor().saveIndexSoon().toCompletableFuture();
-            await(saved::isDone, INDEX_LIMIT, member);
+            var _ =
+                    CompletableFuture.anyOf(saved, stopping)
+                            .exceptionally(_ -> null)
+                            .completeOnTimeout(null, INDEX_LIMIT.toNanos(), TimeUnit.NANOSECONDS)
+                            .join();
         }
         long index = member.backend().get().durableConsistentIndex();
         WriteAheadLog wal = member.wal();
         if (wal != null && member.backend().get().damage() == null) {
             member.consensus().shrink(/* freesFiles= */ true);
-            await(() -> wal.markIndex() >= index, SNAPSHOT_LIMIT, member);
+            boolean _ =
+                    Polling.until(
+                            () -> wal.markIndex() >= index || stopping.isDone(),
+                            SNAPSHOT_LIMIT,
+                            clock);
         }
-    }
-
-    /** The hand-over also works without what this waits for. */
-    private void await(BooleanSupplier isDone, Duration limit, OpenedMember member) {
-        boolean _ =
-                Polling.until(
-                        () ->
-                                isDone.getAsBoolean()
-                                        || isStopping()
-                                        || member.backend().get().damage() != null,
-                        limit,
-                        clock);
     }
 
     /**
@@ -288,23 +305,46 @@ public final class HandOver {
             WriteAheadLog wal = next.member().wal();
             ClosedLog closed = wal == null ? null : wal.closedLog().orElse(null);
             link.send(Message.releasing(measuredPath(next.member()), closed));
-            link.receive().require(Link.STARTED);
+            awaitStart(next);
         } catch (IOException e) {
             log.warn(
                     "hand-over: the new process has failed; this one continues",
                     "new-pid",
-                    next.pid(),
+                    next.process().pid(),
                     "error",
                     e.getMessage());
-            boolean _ = new OtherProcess(next.pid()).awaitEnd(END_LIMIT, clock);
-
+            boolean _ = next.process().awaitEnd(END_LIMIT, clock);
             leftOver = Inheritance.of(kept, () -> Inheritance.ClosedFiles.UNKNOWN, log);
             return;
         }
         isComplete = true;
         kept.forEach(SharedSocket::close);
-        log.info("hand-over: complete", "new-pid", next.pid());
+        log.info("hand-over: complete", "new-pid", next.process().pid());
         LockSupport.parkNanos(LINGER_NANOS);
+    }
+
+    /**
+     * Nobody serves meanwhile, so this kills a process that takes too long. That is as safe as any
+     * crash: the next member waits for the lock of the database before it uses a file.
+     */
+    private void awaitStart(Successor next) throws IOException {
+        next.link().limitWaits(next.limit());
+        try {
+            next.link().receive().require(Link.STARTED);
+        } catch (SocketTimeoutException e) {
+            String late = "it has not started within " + GoDuration.format(next.limit().toNanos());
+            if (next.process().kill()) {
+                throw new IOException(late + ", and was killed", e);
+            }
+            log.warn(
+                    "hand-over: may not kill the new process; nobody serves until it starts or ends",
+                    "new-pid",
+                    next.process().pid(),
+                    "error",
+                    late);
+            next.link().limitWaits(Polling.FOR_EVER);
+            next.link().receive().require(Link.STARTED);
+        }
     }
 
     /** A write path that a flag has set must not outlast that flag. */

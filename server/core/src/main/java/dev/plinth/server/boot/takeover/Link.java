@@ -21,6 +21,7 @@ import io.netty.handler.codec.LineBasedFrameDecoder;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -55,8 +56,8 @@ import org.jspecify.annotations.Nullable;
  * <p>If the connection ends before {@code switch}, nothing has changed. If it ends after that and
  * before {@code started}, the old process starts its member again. Both ignore unknown fields.
  *
- * <p>The calls block, and throw {@link EOFException} once the connection has ended. One thread at a
- * time, but any may close it.
+ * <p>The calls block. They throw {@link EOFException} once the connection has ended, and {@link
+ * SocketTimeoutException} after their limit. One thread at a time, but any may close it.
  */
 final class Link implements AutoCloseable {
     static final String VERSION = "1";
@@ -206,8 +207,8 @@ final class Link implements AutoCloseable {
         return kind.cast(item);
     }
 
-    private static IOException silent() {
-        return new IOException("the other process does not respond");
+    private static SocketTimeoutException silent() {
+        return new SocketTimeoutException("the other process does not respond");
     }
 
     private static EOFException ended() {

@@ -8,6 +8,7 @@ import dev.plinth.server.harness.SteadyWriter;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -49,6 +50,32 @@ class KilledTakeOverIT {
         }
     }
 
+    @Test
+    void oldProcessKillsANewOneThatHangsWithTheFilesOpen() {
+        List<String> limited =
+                List.of("env", "PLINTH_SERVER_OPTS=-Dplinth.take-over.start-limit=3000");
+        try (ClusterNode node = ClusterNode.plinthBy(limited, "m", dir)) {
+            ServerProcess old =
+                    node.start(
+                                    ClusterNode.cluster(List.of(node)),
+                                    "new",
+                                    List.of("--warm-up=false"))
+                            .process()
+                            .awaitReady();
+            try (SteadyWriter writer = new SteadyWriter(List.of(node))) {
+                writer.awaitMore(20, LIMIT, "before");
+                try (ServerProcess next = node.startBeside("-Dplinth.take-over.hold=started")) {
+                    old.awaitStartLine("it has not started within 3s, and was killed");
+                    assertThat(next.awaitExit()).isEqualTo(128 + 9);
+                }
+                var _ = node.revision();
+                writer.awaitMore(20, LIMIT, "after");
+                assertThat(writer.missingAt(node)).isEmpty();
+                assertThat(writer.staleReads()).isEmpty();
+            }
+        }
+    }
+
     private static void kill(ClusterNode node, Victim victim, String step) {
         ServerProcess old = node.process();
         int starts = count(old, ServerProcess.READY);
@@ -64,6 +91,8 @@ class KilledTakeOverIT {
                 next.kill();
                 if (STEPS.indexOf(step) >= STEPS.indexOf("switching")) {
                     old.awaitLine(ServerProcess.READY, starts);
+                } else if (step.equals("prepared")) {
+                    old.awaitLine("hand-over: abandoned");
                 }
             }
             case OLD -> {
