@@ -3,6 +3,7 @@ package dev.plinth.lab.torture.cluster;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Follows one take-over, in which a member has two processes that write to one log. */
@@ -32,32 +33,46 @@ record TakeOverRun(TortureMember member, Process old, Process next) {
      */
     Process finish(@Nullable TakeOverKill kill) throws IOException, InterruptedException {
         if (kill != null) {
-            await("reach the step " + kill.step(), () -> hasLogged(kill.step()));
+            await("reach the step " + kill.step(), next, () -> hasLogged(kill.step()));
             if (!kill.hitsOld()) {
                 var _ = next.destroyForcibly().waitFor();
+                await("notice the kill", old, this::hasOldOneDecided);
                 return old;
             }
             var _ = old.destroyForcibly().waitFor();
         }
         // Until then, it would refuse the next take-over.
-        await("finish", () -> hasLogged("complete") || (kill != null && hasLogged("no process")));
-        await("make the old one end", () -> !old.isAlive());
+        await(
+                "finish",
+                next,
+                () -> hasLogged("complete") || (kill != null && hasLogged("no process")));
+        await("make the old one end", next, () -> !old.isAlive());
         if (kill == null && old.exitValue() != 0) {
             throw failure("the old process has ended with exit code " + old.exitValue());
         }
         return next;
     }
 
+    /** Until then, it may serve although it is about to stop, and mislead the next fault. */
+    private boolean hasOldOneDecided() {
+        return !member.hasLogged("hand-over: preparing")
+                || Stream.of("abandoned", "the new process has failed", "complete")
+                        .anyMatch(outcome -> member.hasLogged("hand-over: " + outcome));
+    }
+
     private boolean hasLogged(String step) {
         return member.hasLogged("take-over: " + step);
     }
 
-    private void await(String what, BooleanSupplier isDone)
+    private void await(String what, Process actor, BooleanSupplier isDone)
             throws IOException, InterruptedException {
         long start = System.nanoTime();
         while (!isDone.getAsBoolean()) {
-            if (!next.isAlive() || System.nanoTime() - start > LIMIT.toNanos()) {
-                throw failure("the new process did not " + what);
+            boolean isOver = !actor.isAlive() || System.nanoTime() - start > LIMIT.toNanos();
+            // It may have written the line just before its end.
+            if (isOver && !isDone.getAsBoolean()) {
+                String which = actor.equals(old) ? "old" : "new";
+                throw failure("the " + which + " process did not " + what);
             }
             Thread.sleep(POLL_MILLIS);
         }
