@@ -37,6 +37,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -235,9 +236,16 @@ class TakeOverIT {
             nodes.forEach(node ->
                     node.start(ClusterNode.cluster(nodes), "new", List.of("--warm-up=false")));
             nodes.forEach(node -> node.process().awaitReady());
+            // A new member refuses calls until it knows the cluster's version.
+            ByteString key = ByteString.copyFromUtf8("key");
+            nodes.forEach(node -> node.putPatiently(key, key));
             try (SteadyWriter writer = new SteadyWriter(nodes)) {
+                // On a busy machine, an election may make a replaced member the leader.
+                List<ClusterNode> left = new ArrayList<>(nodes);
                 boolean hasLed = false;
-                for (ClusterNode node : nodes) {
+                while (!hasLed || !left.isEmpty()) {
+                    ClusterNode node = hasLed ? left.getFirst() : ClusterNode.awaitLeader(nodes);
+                    left.remove(node);
                     writer.awaitMore(20, LIMIT, "before " + node);
                     ServerProcess old = node.process();
                     node.takeOver();
@@ -246,11 +254,11 @@ class TakeOverIT {
                             old.log().stream()
                                     .anyMatch(
                                             line -> line.contains("leadership transfer finished"));
+                    assertThat(hasLed || !left.isEmpty()).as("%s", old.log()).isTrue();
                 }
                 writer.awaitMore(20, LIMIT, "after all");
                 writer.stop();
 
-                assertThat(hasLed).isTrue();
                 assertThat(writer.failures()).isEmpty();
                 assertThat(writer.staleReads()).isEmpty();
                 nodes.forEach(node -> assertThat(writer.missingAt(node)).isEmpty());
