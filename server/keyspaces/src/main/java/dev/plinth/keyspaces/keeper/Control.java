@@ -23,6 +23,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
+import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -184,15 +185,14 @@ final class Control implements KeyspaceControl {
                         .filter(keyspace.seats()::containsKey)
                         .filter(member -> !keyspace.origin().learners().contains(member))
                         .collect(Collectors.toSet());
-        Voters voters =
-                Voters.of(
-                        keyspace,
-                        member ->
-                                desk.main().members().members().containsKey(member)
-                                        && !desk.store().isLeaving(member)
-                                        && !lacking.contains(member));
+        LongPredicate mayRun =
+                member ->
+                        desk.main().members().members().containsKey(member)
+                                && !desk.store().isLeaving(member)
+                                && !lacking.contains(member);
+        Voters voters = Voters.of(keyspace, mayRun);
         if (lacking.isEmpty() || voters.hasMajority()) {
-            return CompletableFuture.completedFuture(null);
+            return requireResponses(keyspace, survey, mayRun);
         }
         return CompletableFuture.failedStage(
                 RefusedException.unmapped(
@@ -201,6 +201,30 @@ final class Control implements KeyspaceControl {
                         create a new one from a backup or from such files, with plinth ctl keyspace create --from SOURCE\
                         """
                                 .formatted(voters.able(), voters.all(), keyspace.name())));
+    }
+
+    /** A silent voter may have lost its files, so the majority must not depend on it. */
+    private CompletionStage<Void> requireResponses(
+            Keyspace keyspace, Survey survey, LongPredicate mayRun) {
+        LongPredicate responds =
+                member ->
+                        member == desk.memberId()
+                                || survey.reports().stream()
+                                        .anyMatch(report -> report.memberId() == member);
+        int mayHaveFiles = Voters.of(keyspace, mayRun).able();
+        Voters confirmed = Voters.of(keyspace, mayRun.and(responds));
+        if (confirmed.able() == mayHaveFiles || confirmed.hasMajority()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return CompletableFuture.failedStage(
+                RefusedException.unmapped(
+                        """
+                        nothing was changed: most voters of keyspace "%s" must confirm that they have its files, \
+                        but %s; try again when they run\
+                        """
+                                .formatted(
+                                        keyspace.name(),
+                                        String.join(", and ", survey.silences()))));
     }
 
     /** Never fails the call, because the keyspace is back whether or not it serves here. */

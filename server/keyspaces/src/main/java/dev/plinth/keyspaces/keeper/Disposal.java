@@ -2,6 +2,7 @@ package dev.plinth.keyspaces.keeper;
 
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.state.storage.DamageException;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
@@ -79,16 +80,20 @@ final class Disposal {
     private void inspect(Keyspace keyspace) {
         isInspected = true;
         chores.work(
-                () -> desk.replicas().storedId(keyspace),
-                id -> desk.kept().setLacksFiles(clusterId, !couldRun(id, keyspace)),
+                () -> couldRun(keyspace),
+                couldRun -> desk.kept().setLacksFiles(clusterId, !couldRun),
                 failure ->
                         desk.kept().setLacksFiles(clusterId, failure instanceof DamageException));
     }
 
     /** An earlier replica never runs again, and a later one has no vote before it has the seat. */
-    private boolean couldRun(OptionalLong replicaId, Keyspace keyspace) {
-        long member = desk.memberId();
-        return replicaId.equals(OptionalLong.of(keyspace.seats().getOrDefault(member, member)));
+    private boolean couldRun(Keyspace keyspace) throws StartException {
+        long seat = keyspace.seats().getOrDefault(desk.memberId(), desk.memberId());
+        if (!desk.replicas().storedId(keyspace).equals(OptionalLong.of(seat))) {
+            return false;
+        }
+        desk.replicas().checkFiles(keyspace, seat);
+        return true;
     }
 
     private boolean holdsRecord(Keyspace keyspace) {

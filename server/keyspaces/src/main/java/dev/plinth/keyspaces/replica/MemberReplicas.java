@@ -4,7 +4,9 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.keyspaces.memory.KeyspaceEngines;
 import dev.plinth.keyspaces.threads.SharedThreads;
+import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.EngineOpener;
 import dev.plinth.server.boot.engine.Surroundings;
@@ -36,6 +38,7 @@ import dev.plinth.walio.io.LostPages;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -47,6 +50,13 @@ import org.jspecify.annotations.Nullable;
 
 /** The replicas of one member. */
 public final class MemberReplicas implements Replicas, AutoCloseable {
+    private static final Options ONLY_META_PAGES =
+            Options.etcd()
+                    .withReadOnly(true)
+                    .withInitialMapBytes(0)
+                    .withPopulate(false)
+                    .withLockTimeout(Duration.ZERO);
+
     private final ReplicaSurroundings shared;
     private final Surroundings main;
     private final Trash trash;
@@ -237,6 +247,33 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     }
 
     @Override
+    public void checkFiles(Keyspace keyspace, long replicaId) throws StartException {
+        Disk disk = main.disk();
+        Path data = directory(keyspace);
+        try {
+            DataDir dir =
+                    new DataDir(disk, data, folders.separateLog(keyspace, replicaId), main.log());
+            requireLogAndSnap(disk, dir);
+            // A replica that joins makes its database at its first start.
+            if (dir.hasDatabase() && disk.status(dir.database()).sizeBytes() > 0) {
+                Database.open(disk, dir.database(), ONLY_META_PAGES).close();
+            }
+        } catch (IOException | RuntimeException e) {
+            throw DamageException.of("cannot open " + data + ": " + e.getMessage(), e);
+        }
+    }
+
+    private static void requireLogAndSnap(Disk disk, DataDir dir)
+            throws IOException, StartException {
+        if (!dir.hasWal()) {
+            throw new DamageException("there is no log in " + dir.wal());
+        }
+        if (!disk.exists(dir.snap())) {
+            throw new DamageException(dir.snap() + " is missing");
+        }
+    }
+
+    @Override
     public Replica open(Keyspace keyspace, Runnable onChange) throws StartException {
         long clusterId = keyspace.clusterId();
         if (shared.engines().lacksRoom(clusterId)) {
@@ -279,12 +316,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                 storedId(keyspace).orElseThrow(() -> new StartException(data + " does not exist"));
         Path separateLog = folders.separateLog(keyspace, id);
         DataDir dir = new DataDir(life.disk(), data, separateLog, life.log());
-        if (!dir.hasWal()) {
-            throw new DamageException("there is no log in " + dir.wal());
-        }
-        if (!life.disk().exists(dir.snap())) {
-            throw new DamageException(dir.snap() + " is missing");
-        }
+        requireLogAndSnap(life.disk(), dir);
         // Most of a start waits for syncs. The log repeats those of its directory and its parent.
         LostPages.restoreNames(life.disk(), dir.snap());
         if (separateLog != null) {

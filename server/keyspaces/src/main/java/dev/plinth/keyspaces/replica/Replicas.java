@@ -27,6 +27,12 @@ public interface Replicas {
     OptionalLong storedId(Keyspace keyspace) throws StartException;
 
     /**
+     * Checks that a closed replica has a log, and that its database opens. It reads only a few
+     * pages, and changes nothing. {@code DamageException.isDamage} classifies a failure.
+     */
+    void checkFiles(Keyspace keyspace, long replicaId) throws StartException;
+
+    /**
      * Starts the replica from its files. {@code DamageException.isDamage} classifies a failure.
      *
      * @param onChange runs on any thread when its leader, members, end or announcement change

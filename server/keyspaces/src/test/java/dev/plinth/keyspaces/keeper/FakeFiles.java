@@ -67,6 +67,14 @@ final class FakeFiles implements Replicas, NewKeyspaces {
     }
 
     @Override
+    public void checkFiles(Keyspace keyspace, long replicaId) throws DamageException {
+        Stored files = stored.get(keyspace.clusterId());
+        if (files != null && files.isDamaged) {
+            throw new DamageException("bad page");
+        }
+    }
+
+    @Override
     public Replica open(Keyspace keyspace, Runnable onChange) throws StartException {
         cluster.mayCrash(member);
         Stored files = stored.get(keyspace.clusterId());

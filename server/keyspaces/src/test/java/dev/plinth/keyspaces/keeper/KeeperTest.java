@@ -517,6 +517,31 @@ class KeeperTest {
     }
 
     @Test
+    void undeleteDoesNotCountFilesThatCannotBeOpened() {
+        long id = create("shop");
+        await(one.control().delete(id, 600_000));
+        two.kill();
+        requireNonNull(two.files.stored.get(id)).isDamaged = true;
+        two.start();
+        loseFiles(three, id);
+        refused("only 1 of the 3 voters", one.control().undelete(id));
+    }
+
+    @Test
+    void undeleteWaitsForASilentVoterOnlyIfTheMajorityDependsOnIt() {
+        long shop = create("shop");
+        long blog = create("blog");
+        await(one.control().delete(shop, 600_000));
+        await(one.control().delete(blog, 600_000));
+        loseFiles(two, shop);
+        three.isSilent = true;
+        refused("must confirm that they have its files", one.control().undelete(shop));
+        await(one.control().undelete(blog));
+        three.isSilent = false;
+        await(one.control().undelete(shop));
+    }
+
+    @Test
     void undeleteWorksIfOneVoterHasLostItsFiles() {
         long id = create("shop");
         await(one.control().delete(id, 600_000));

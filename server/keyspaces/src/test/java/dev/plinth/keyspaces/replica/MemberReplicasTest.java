@@ -318,10 +318,25 @@ class MemberReplicasTest {
         TestHost host = host("a");
         host.replicas.found(SHOP, 1, null);
         Files.move(host.replicas.directory(SHOP).resolve("member/wal"), folder.resolve("moved"));
+        assertThatThrownBy(() -> host.replicas.checkFiles(SHOP, 1))
+                .isInstanceOf(DamageException.class);
         assertThatThrownBy(() -> host.open(SHOP)).isInstanceOf(DamageException.class);
         host.replicas.setAside(SHOP.clusterId());
         assertThat(host.replicas.storedId(SHOP)).isEmpty();
         assertThat(host.replicas.stored()).containsExactly(SHOP.clusterId());
+    }
+
+    @Test
+    void checkOfClosedFilesObjectsOnlyToADatabaseThatCannotBeOpened() throws Exception {
+        TestHost host = host("a");
+        host.replicas.prepare(COPY, 1);
+        host.replicas.checkFiles(COPY, 1);
+        found(host, SHOP).replica().close();
+        host.replicas.checkFiles(SHOP, 1);
+        Files.write(host.replicas.directory(SHOP).resolve("member/snap/db"), new byte[32 << 10]);
+        assertThatThrownBy(() -> host.replicas.checkFiles(SHOP, 1))
+                .isInstanceOf(DamageException.class)
+                .hasMessageContaining("shop.");
     }
 
     @Test

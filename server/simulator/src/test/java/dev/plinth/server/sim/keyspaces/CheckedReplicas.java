@@ -71,6 +71,11 @@ record CheckedReplicas(KeyspaceProcess process, Replicas real) implements Replic
     }
 
     @Override
+    public void checkFiles(Keyspace keyspace, long replicaId) throws StartException {
+        real.checkFiles(keyspace, replicaId);
+    }
+
+    @Override
     public Set<Long> stored() throws IOException {
         // The order of the real set differs from one JVM to the next.
         return new TreeSet<>(real.stored());
