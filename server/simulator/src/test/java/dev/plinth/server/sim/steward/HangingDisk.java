@@ -47,10 +47,15 @@ final class HangingDisk implements SimulatedMember.LogChange {
         return new EntryLog() {
             @Override
             public void sync() throws IOException {
-                if (hangs()) {
-                    hangNextSync.accept(until - time.now());
-                }
-                log.sync();
+                // A hang may also begin while another one holds this sync.
+                long began;
+                do {
+                    began = time.now();
+                    if (hangs()) {
+                        hangNextSync.accept(until - time.now());
+                    }
+                    log.sync();
+                } while (hangs() && time.now() > began);
             }
 
             @Override

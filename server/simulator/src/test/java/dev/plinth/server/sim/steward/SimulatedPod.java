@@ -118,6 +118,11 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         return process != null;
     }
 
+    /** Whether its process has got the signal, and still runs. */
+    boolean isDeleted() {
+        return isDeleted;
+    }
+
     int epoch() {
         return epoch;
     }

@@ -264,26 +264,17 @@ public final class StewardSimulation {
     /** Pods that were deleted as voters must come back first, as the log tells an operator. */
     private boolean heal() {
         int wanted = api.voters;
-        api.voters =
-                Math.max(
-                        wanted,
-                        1
-                                + pods.stream()
-                                        .filter(pod ->
-                                                cluster()
-                                                        .confState()
-                                                        .voters()
-                                                        .contains(pod.volumeId))
-                                        .mapToInt(pod -> pod.slot.index())
-                                        .max()
-                                        .orElse(0));
-        for (int size : List.of(api.voters, wanted)) {
-            api.voters = size;
+        for (boolean keepsVoters : List.of(true, false)) {
+            api.voters = wanted;
             long began = time.now();
             long[] settledAt = {began};
             await(
                     "the set heals",
                     () -> {
+                        if (keepsVoters) {
+                            // A promotion may still be committed after the faults.
+                            api.voters = Math.max(api.voters, sizeForAllVoters());
+                        }
                         settledAt[0] = isSettled() ? settledAt[0] : time.now();
                         return time.now() - settledAt[0] > SCRUB_NANOS
                                 || !hasIntactMajorityWithout(null)
@@ -308,6 +299,15 @@ public final class StewardSimulation {
         return true;
     }
 
+    private int sizeForAllVoters() {
+        List<Long> voters = cluster().confState().voters();
+        return pods.stream()
+                .filter(pod -> voters.contains(pod.volumeId))
+                .mapToInt(pod -> pod.slot.index() + 1)
+                .max()
+                .orElse(0);
+    }
+
     private Stream<SimulatedPod> wantedPods() {
         return pods.stream().filter(this::isWanted);
     }
@@ -325,6 +325,7 @@ public final class StewardSimulation {
                                     && member.isLearner() == pod.isReplica()
                                     && pod.slot.isUp()
                                     && pod.slot.isAwake()
+                                    && !pod.isDeleted()
                                     && !pod.disk.hangs()
                                     && !pod.knowsOfDamage();
                         });
