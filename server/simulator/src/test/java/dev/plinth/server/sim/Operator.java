@@ -26,6 +26,7 @@ public final class Operator {
     private final RandomGenerator random;
     private final SimulatedMember[] members;
     private final Quorums quorums;
+    private final OpenCalls openChanges = new OpenCalls();
     private boolean isOver;
     private int changes;
     private long clusterId;
@@ -63,6 +64,11 @@ public final class Operator {
     /** Starts nothing new, but completes the membership changes under way. */
     public void stop() {
         isOver = true;
+    }
+
+    /** Whether all its requests for a change of the members have ended. */
+    public boolean isIdle() {
+        return openChanges.isEmpty();
     }
 
     private void act() {
@@ -127,10 +133,12 @@ public final class Operator {
         SimulatedMember target = anyUp();
         if (target != null) {
             long id = target.up().member().memberId();
+            // A transfer that nobody takes up never ends.
             ask(
                     member,
                     "leadership to member " + target.index(),
-                    () -> member.up().cluster().transferLeadership(id));
+                    () -> member.up().cluster().transferLeadership(id),
+                    () -> {});
         }
     }
 
@@ -205,12 +213,17 @@ public final class Operator {
     }
 
     private void ask(SimulatedMember member, String what, Request request) {
+        ask(member, what, request, openChanges.begin(member));
+    }
+
+    private void ask(SimulatedMember member, String what, Request request, Runnable ended) {
         time.tell(() -> "operator: %s, by member %d".formatted(what, member.index()));
         member.call(
                 member.life(),
                 () -> {
                     var _ =
                             request.send()
+                                    .whenComplete((_, _) -> ended.run())
                                     .whenComplete((_, failure) ->
                                             time.tell(() ->
                                                     "operator: %s: %s"

@@ -6,6 +6,7 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Policy.Decision;
 import dev.plinth.keyspaces.local.KeyspaceControl;
+import dev.plinth.server.sim.OpenCalls;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -39,6 +40,7 @@ final class KeyspaceOperator {
     private final World world;
     private final ReplicaNemesis nemesis;
     private final RandomGenerator random;
+    private final OpenCalls calls = new OpenCalls();
     private boolean isOver;
     private boolean isRemoving;
 
@@ -60,6 +62,11 @@ final class KeyspaceOperator {
     /** Begins nothing new. */
     void stop() {
         isOver = true;
+    }
+
+    /** Whether all its calls have ended. */
+    boolean isIdle() {
+        return calls.isEmpty();
     }
 
     private void act() {
@@ -332,10 +339,12 @@ final class KeyspaceOperator {
         world.time.tell(
                 () -> "operator: %s %s, by member %d".formatted(verb, object, machine.index()));
         nemesis.interfere(machine);
+        Runnable ended = calls.begin(machine);
         process.run(() -> {
             var _ =
                     call.send(process, process.parts().control())
                             .whenComplete((_, failure) -> {
+                                ended.run();
                                 if (failure == null) {
                                     world.count(verb);
                                 } else {

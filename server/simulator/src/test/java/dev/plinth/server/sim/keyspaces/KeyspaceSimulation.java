@@ -38,9 +38,6 @@ public final class KeyspaceSimulation {
     /** Long enough for the check of the backups to see it. */
     private static final long OUTAGE_NANOS = 2500 * SimulationOptions.MILLI;
 
-    /** A call of the operator has taken effect or has failed by then. */
-    private static final long CALL_NANOS = 8 * SimulationOptions.SECOND;
-
     /** What has happened in a run. */
     record Totals(
             long hash, long simulatedSeconds, int answered, SortedMap<String, Integer> counts) {}
@@ -54,7 +51,6 @@ public final class KeyspaceSimulation {
     private final HealthCheck health;
     private final DoctorCheck doctor;
     private final KeyspaceBackupCheck backupCheck;
-    private long calmSince;
 
     /**
      * @param trace receives the readable trace; null for none
@@ -159,7 +155,6 @@ public final class KeyspaceSimulation {
         }
         pass(world.options.faultNanos());
         time.tell(() -> "no more faults");
-        calmSince = time.now();
         world.calm();
 
         replicaNemesis.stop();
@@ -169,19 +164,29 @@ public final class KeyspaceSimulation {
         operator.stop();
     }
 
+    /** Afterwards, nothing that the operators have asked for can still take effect. */
     private void recover() {
         await(
                 "all keyspaces have the cluster's members and accept writes",
                 () -> {
                     operator.tidy();
+                    // A call that has timed out is only decided when a later entry is applied.
                     return isSettled()
-                            && world.active().stream().allMatch(each -> acceptsWrite(each.store));
+                            && succeeds(world.main.alarm(AlarmRequest.AlarmAction.GET, 0))
+                            && world.active().stream().allMatch(this::hasRecovered)
+                            && isSettled();
                 });
+    }
+
+    private boolean hasRecovered(Tenant tenant) {
+        return tenant.hasDefaultQuota() && acceptsWrite(tenant.store);
     }
 
     private boolean isSettled() {
         return memberOperator.isSettled()
-                && world.present().stream().allMatch(SimulatedMember::isUp)
+                && memberOperator.isIdle()
+                && operator.isIdle()
+                && world.present().stream().allMatch(each -> each.isUp() && each.isAwake())
                 && world.injuries.areHealed()
                 && !(world.plan.replacesMember() && hasLearners())
                 && world.catalog().leaving().isEmpty()
@@ -239,19 +244,11 @@ public final class KeyspaceSimulation {
         var _ = acceptsWrite(victim.store);
         for (Tenant other : active.subList(1, active.size())) {
             // The operator does nothing meanwhile, so the trouble lasts.
-            await(
-                    other + " accepts a write beside " + victim,
-                    () -> !other.isActive() || acceptsWrite(other.store) || hasTinyQuota(other));
+            await(other + " accepts a write beside " + victim, () -> acceptsWrite(other.store));
         }
         world.count("isolation");
         world.present().forEach(machine -> machine.disk().faults().forgetPlans());
         recover();
-    }
-
-    /** A late call of the operator, such as an undelete, can bring one back after the recovery. */
-    private boolean hasTinyQuota(Tenant tenant) {
-        Keyspace keyspace = world.catalog().byClusterId(tenant.clusterId);
-        return keyspace != null && keyspace.quotaBytes() == KeyspaceOperator.TINY_QUOTA;
     }
 
     /** A tenant with a small quota writes several times as much to its log. */
@@ -289,9 +286,6 @@ public final class KeyspaceSimulation {
      * remove that member, and does what the refusals say.
      */
     private void loseMember() {
-        // A late removal of another member would cost the main store its majority, too.
-        time.passUntil(calmSince + CALL_NANOS);
-        recover();
         List<Long> voters = world.members().confState().voters();
         if (voters.size() < 3 || world.active().isEmpty()) {
             return;

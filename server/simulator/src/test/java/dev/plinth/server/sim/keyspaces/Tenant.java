@@ -151,6 +151,12 @@ final class Tenant {
                                         == (quota == 0 ? BackendQuota.DEFAULT_BYTES : quota));
     }
 
+    /** Whether the catalog and all replicas have the default quota. */
+    boolean hasDefaultQuota() {
+        Keyspace keyspace = world.catalog().byClusterId(clusterId);
+        return keyspace != null && keyspace.quotaBytes() == 0 && followsQuota();
+    }
+
     boolean isResting() {
         return present().stream()
                 .allMatch(slot ->
