@@ -328,7 +328,7 @@
             <configuration>
               <executable>${project.basedir}/stamp</executable>
               <arguments>
-                <argument>${project.build.outputDirectory}/dev/plinth/server/shared/config/commit</argument>
+                <argument>${project.build.outputDirectory}/dev/plinth/server/config/commit</argument>
               </arguments>
             </configuration>
           </execution>

@@ -3,8 +3,8 @@ package dev.plinth.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.config.FlagTable;
-import dev.plinth.server.shared.config.GoFlag;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.GoFlag;
 import dev.plinth.walio.peers.Launcher;
 import java.io.IOException;
 import java.io.InputStream;
@@ -86,8 +86,7 @@ class FlagEffectsTest {
     private static String sourcesOfTheSettings() throws IOException {
         StringBuilder sources = new StringBuilder();
         try (Stream<Path> files =
-                Files.list(
-                        TOP.resolve("server/core/src/main/java/dev/plinth/server/shared/config"))) {
+                Files.list(TOP.resolve("server/core/src/main/java/dev/plinth/server/config"))) {
             for (Path file : files.toList()) {
                 if (!file.endsWith("FlagTable.java") && !file.endsWith("ConfigFile.java")) {
                     sources.append(Files.readString(file));

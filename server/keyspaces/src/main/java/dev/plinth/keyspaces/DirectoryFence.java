@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.storage.MarkFile;
 import java.io.IOException;
 import java.util.concurrent.Executor;

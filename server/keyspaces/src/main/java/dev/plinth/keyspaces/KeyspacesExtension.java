@@ -5,7 +5,7 @@ import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 

@@ -2,8 +2,8 @@ package dev.plinth.keyspaces;
 
 import dev.plinth.server.boot.extension.ExtensionProvider;
 import dev.plinth.server.boot.extension.MemberExtension;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Clock;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

@@ -4,7 +4,7 @@ import dev.plinth.keyspaces.entrance.Entrance;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.memory.KeyspaceEngines;
 import dev.plinth.keyspaces.replica.Replica;
-import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.MemoryShare.Kind;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;

@@ -4,7 +4,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.keyspaces.local.KeyspaceControl;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.result.RefusedException;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;

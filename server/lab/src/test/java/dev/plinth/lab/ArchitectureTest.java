@@ -21,10 +21,10 @@ import dev.plinth.mvcc.WriteView;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.watch.WatchEvent;
 import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.replication.consensus.EntryLog;
 import dev.plinth.server.replication.consensus.SnapshotKeeper;
-import dev.plinth.server.shared.config.FlagTable;
-import dev.plinth.server.shared.config.FlagValues;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
@@ -193,7 +193,7 @@ class ArchitectureTest {
     @Test
     void foldersOfTheServerDependOnlyOnThoseBelow() {
         List<String> above = new ArrayList<>();
-        for (String name : List.of("boot", "clients", "replication", "state", "shared")) {
+        for (String name : List.of("boot", "clients", "replication", "state")) {
             String folder = "dev.plinth.server." + name + "..";
             noClasses()
                     .that()
@@ -206,6 +206,21 @@ class ArchitectureTest {
                     .check(all);
             above.add(folder);
         }
+        noClasses()
+                .that()
+                .resideInAPackage("dev.plinth.server..")
+                .and()
+                .resideOutsideOfPackages(above.toArray(String[]::new))
+                .and()
+                .resideOutsideOfPackages(
+                        "dev.plinth.server.training",
+                        "dev.plinth.server.audit",
+                        "dev.plinth.server.backup..",
+                        "dev.plinth.server.insight..")
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage(above.toArray(String[]::new))
+                .check(all);
     }
 
     /** All others get typed values. {@code DumpLogs} has a table of its own. */
@@ -213,7 +228,7 @@ class ArchitectureTest {
     void onlyTheConfigurationLooksUpFlagsByName() {
         noClasses()
                 .that()
-                .resideOutsideOfPackage("dev.plinth.server.shared.config")
+                .resideOutsideOfPackage("dev.plinth.server.config")
                 .and()
                 .haveNameNotMatching(".*[.]DumpLogs")
                 .should()

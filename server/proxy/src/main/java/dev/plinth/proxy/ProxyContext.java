@@ -1,8 +1,8 @@
 package dev.plinth.proxy;
 
 import dev.plinth.server.boot.discovery.NameService;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.secrets.Secrets;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
 import java.util.ArrayList;

@@ -15,7 +15,7 @@ import dev.plinth.client.Put;
 import dev.plinth.client.WatchItem;
 import dev.plinth.client.recipes.Mirror;
 import dev.plinth.client.recipes.Session;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.tools.client.EtcdClient;
 import java.time.Duration;
 import java.util.List;

@@ -1,8 +1,8 @@
 package dev.plinth.proxy;
 
-import dev.plinth.server.shared.observe.Counter;
-import dev.plinth.server.shared.observe.Gauge;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Gauge;
+import dev.plinth.server.observability.Metrics;
 
 /**
  * The proxy's metrics, with etcd's names.

@@ -1,14 +1,14 @@
 package dev.plinth.proxy;
 
 import dev.plinth.client.engine.TlsFiles;
+import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.files.CredentialFiles;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.pem.PemException;
 import dev.plinth.server.pem.PemKeys;
-import dev.plinth.server.shared.config.TlsSettings;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.tls.MadeCertificate;
-import dev.plinth.server.shared.tls.ServerTls;
-import dev.plinth.server.shared.tls.TlsException;
+import dev.plinth.server.tls.MadeCertificate;
+import dev.plinth.server.tls.ServerTls;
+import dev.plinth.server.tls.TlsException;
 import dev.plinth.server.x509.CertificateNames;
 import dev.plinth.server.x509.RefusedCertificate;
 import dev.plinth.tools.cli.ParsedFlags;

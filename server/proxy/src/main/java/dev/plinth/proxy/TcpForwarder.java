@@ -1,9 +1,9 @@
 package dev.plinth.proxy;
 
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.outbound.Connector;
 import dev.plinth.server.outbound.Routes;
 import dev.plinth.server.outbound.Sockets;
-import dev.plinth.server.shared.observe.Log;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;

@@ -1,9 +1,9 @@
 package dev.plinth.proxy;
 
 import dev.plinth.server.boot.discovery.NameService;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.tools.text.Console;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

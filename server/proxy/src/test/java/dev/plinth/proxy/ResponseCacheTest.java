@@ -7,7 +7,7 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import org.junit.jupiter.api.Test;
 
 class ResponseCacheTest {

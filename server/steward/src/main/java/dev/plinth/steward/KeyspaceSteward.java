@@ -1,8 +1,8 @@
 package dev.plinth.steward;
 
+import dev.plinth.server.agent.Agent;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.RunningMember;
-import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.steward.repair.Scrub;
 import dev.plinth.steward.rules.PatientDuty;
 import java.util.List;

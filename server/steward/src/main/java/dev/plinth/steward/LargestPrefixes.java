@@ -3,7 +3,7 @@ package dev.plinth.steward;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.mvcc.usage.PrefixUsage;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.steward.survey.Space;
 import java.util.Arrays;
 import java.util.Locale;

@@ -1,8 +1,8 @@
 package dev.plinth.steward;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.server.agent.Agent;
 import dev.plinth.server.replication.member.Dependents;
-import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.steward.rules.Duty;

@@ -2,9 +2,9 @@ package dev.plinth.steward;
 
 import dev.plinth.server.boot.extension.ExtensionProvider;
 import dev.plinth.server.boot.extension.MemberExtension;
-import dev.plinth.server.shared.config.ConfigException;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.ConfigException;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.observability.Log;
 import dev.plinth.steward.statefulset.Pod;
 import dev.plinth.walio.io.Clock;
 import java.security.SecureRandom;

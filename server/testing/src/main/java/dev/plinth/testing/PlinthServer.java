@@ -2,10 +2,10 @@ package dev.plinth.testing;
 
 import dev.plinth.client.PlinthClient;
 import dev.plinth.server.boot.EmbeddedMember;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.ports.FreePorts;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;

@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.boot.EmbeddedMember;
 import dev.plinth.server.harness.LoopbackPorts;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.testing.TestAuthority;
 import io.etcd.jetcd.Auth;
 import io.etcd.jetcd.Client;

@@ -1,16 +1,16 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.process.Lifecycle;
-import dev.plinth.server.shared.config.ConfigException;
-import dev.plinth.server.shared.config.ConfigRules;
-import dev.plinth.server.shared.config.FlagException;
-import dev.plinth.server.shared.config.FlagParser;
-import dev.plinth.server.shared.config.FlagTable;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.lifecycle.RunningParts;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.server.config.ConfigException;
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.FlagException;
+import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.SystemClock;
 import java.time.Duration;

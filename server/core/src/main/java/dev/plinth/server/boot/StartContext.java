@@ -4,7 +4,7 @@ import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.takeover.HandOver;
 import dev.plinth.server.boot.takeover.Inheritance;
 import dev.plinth.server.clients.listener.SocketLoops;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.LinuxDisk;

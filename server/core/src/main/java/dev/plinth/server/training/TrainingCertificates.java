@@ -1,6 +1,6 @@
 package dev.plinth.server.training;
 
-import dev.plinth.server.shared.tls.SelfSigned;
+import dev.plinth.server.tls.SelfSigned;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

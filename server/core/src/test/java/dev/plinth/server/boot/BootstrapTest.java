@@ -2,7 +2,7 @@ package dev.plinth.server.boot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.config.ServerConfig;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

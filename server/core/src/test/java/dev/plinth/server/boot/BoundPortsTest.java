@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.harness.LoopbackPorts;
-import dev.plinth.server.shared.config.ConfigRules;
-import dev.plinth.server.shared.config.FlagParser;
-import dev.plinth.server.shared.config.FlagTable;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.testing.QuietLog;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -2,12 +2,12 @@ package dev.plinth.server.boot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.pem.PemKeys;
-import dev.plinth.server.shared.config.TlsSettings;
-import dev.plinth.server.shared.tls.ListenerSecurity;
-import dev.plinth.server.shared.tls.PeerSecurity;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestAuthority;
+import dev.plinth.server.tls.ListenerSecurity;
+import dev.plinth.server.tls.PeerSecurity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.channel.embedded.EmbeddedChannel;

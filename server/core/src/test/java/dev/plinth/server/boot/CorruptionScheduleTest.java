@@ -3,9 +3,9 @@ package dev.plinth.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.mvcc.HashResult;
+import dev.plinth.server.agent.Timers;
 import dev.plinth.server.replication.hashes.CorruptionChecks;
 import dev.plinth.server.replication.hashes.PeerHashes;
-import dev.plinth.server.shared.agent.Timers;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;

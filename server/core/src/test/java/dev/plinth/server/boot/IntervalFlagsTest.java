@@ -3,8 +3,8 @@ package dev.plinth.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.harness.LoopbackPorts;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.testing.AwaitedLines;
 import dev.plinth.walio.io.Clock;
 import java.net.URI;

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.boot.process.LogSetup;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.state.auth.Passwords;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.LoopbackPorts;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.state.auth.PasswordFile;
 import java.nio.file.Files;
 import java.nio.file.Path;

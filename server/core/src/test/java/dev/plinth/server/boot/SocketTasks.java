@@ -1,6 +1,6 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.shared.agent.Agent;
+import dev.plinth.server.agent.Agent;
 import io.netty.util.concurrent.AbstractEventExecutor;
 import io.netty.util.concurrent.Future;
 import java.util.Queue;

@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.clients.status.HttpRoute;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.GoFlag;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
-import dev.plinth.server.shared.config.FlagTable;
-import dev.plinth.server.shared.config.GoFlag;
 import dev.plinth.walio.peers.Launcher;
 import java.io.IOException;
 import java.io.InputStream;

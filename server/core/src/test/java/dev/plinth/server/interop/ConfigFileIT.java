@@ -5,11 +5,11 @@ import static java.nio.charset.StandardCharsets.UTF_16;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.config.ConfigException;
+import dev.plinth.server.config.ConfigFile;
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.harness.CommandRun;
-import dev.plinth.server.shared.config.ConfigException;
-import dev.plinth.server.shared.config.ConfigFile;
-import dev.plinth.server.shared.config.ConfigRules;
-import dev.plinth.server.shared.config.FlagTable;
 import dev.plinth.walio.peers.Peers;
 import java.nio.charset.Charset;
 import java.nio.file.Files;

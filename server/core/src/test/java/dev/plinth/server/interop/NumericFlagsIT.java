@@ -2,12 +2,12 @@ package dev.plinth.server.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.config.FlagException;
+import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagSyntax;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.GoFlag;
 import dev.plinth.server.harness.CommandRun;
-import dev.plinth.server.shared.config.FlagException;
-import dev.plinth.server.shared.config.FlagParser;
-import dev.plinth.server.shared.config.FlagSyntax;
-import dev.plinth.server.shared.config.FlagTable;
-import dev.plinth.server.shared.config.GoFlag;
 import dev.plinth.walio.peers.Peers;
 import java.math.BigInteger;
 import java.util.ArrayList;

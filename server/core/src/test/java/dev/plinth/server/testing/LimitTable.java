@@ -2,12 +2,12 @@ package dev.plinth.server.testing;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.plinth.server.shared.config.ConfigException;
-import dev.plinth.server.shared.config.ConfigRules;
-import dev.plinth.server.shared.config.FlagTable;
-import dev.plinth.server.shared.config.FlagValues;
-import dev.plinth.server.shared.config.GoFlag;
-import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.config.ConfigException;
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.FlagValues;
+import dev.plinth.server.config.GoFlag;
+import dev.plinth.server.config.ServerConfig;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

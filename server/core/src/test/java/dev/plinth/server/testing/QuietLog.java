@@ -1,8 +1,8 @@
 package dev.plinth.server.testing;
 
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneOffset;

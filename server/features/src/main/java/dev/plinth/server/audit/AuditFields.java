@@ -2,7 +2,7 @@ package dev.plinth.server.audit;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.server.json.JsonStrings;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 
 /**
  * Builds one line of JSON. Empty texts and zeros are left out. Everything from a client passes

@@ -2,9 +2,9 @@ package dev.plinth.server.audit;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.plinth.server.shared.observe.Counter;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.Metrics;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -2,8 +2,8 @@ package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Copy;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.shared.observe.Counter;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Metrics;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 

@@ -5,7 +5,7 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.backup.archive.Failures;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Records;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.OpenFlag;

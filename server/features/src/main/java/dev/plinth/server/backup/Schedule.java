@@ -1,6 +1,6 @@
 package dev.plinth.server.backup;
 
-import dev.plinth.server.shared.config.BackupConfig;
+import dev.plinth.server.config.BackupConfig;
 import java.util.concurrent.TimeUnit;
 
 /**

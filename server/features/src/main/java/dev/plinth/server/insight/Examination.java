@@ -4,7 +4,7 @@ import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.insight.Diagnosis.Severity;
 import dev.plinth.server.insight.MetricsPage.Reading;
 import dev.plinth.server.insight.latency.SlowCallReport;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

@@ -2,7 +2,7 @@ package dev.plinth.server.insight;
 
 import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.server.insight.latency.SlowCallReport;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import org.jspecify.annotations.Nullable;
 
 /**

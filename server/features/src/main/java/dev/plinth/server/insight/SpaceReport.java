@@ -2,7 +2,7 @@ package dev.plinth.server.insight;
 
 import dev.plinth.mvcc.usage.PrefixUsage;
 import dev.plinth.mvcc.usage.Usage;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import java.util.List;
 
 /**

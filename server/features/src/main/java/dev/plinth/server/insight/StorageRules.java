@@ -2,7 +2,7 @@ package dev.plinth.server.insight;
 
 import dev.plinth.server.insight.Diagnosis.Severity;
 import dev.plinth.server.insight.MetricsPage.Reading;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import java.util.List;
 
 /** The rules about a member's disk, its database and its backup. */

@@ -17,7 +17,7 @@ import dev.plinth.server.clients.activity.CallObserver;
 import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.activity.EndedCall;
 import dev.plinth.server.clients.activity.Origin;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
 import java.util.function.IntSupplier;

@@ -5,7 +5,7 @@ import java.util.Comparator;
 /**
  * The load of one user, address or prefix during an interval.
  *
- * @param name as {@link dev.plinth.server.shared.observe.SafeText}; empty for calls that have none
+ * @param name as {@link dev.plinth.server.observability.SafeText}; empty for calls that have none
  * @param calls calls that have ended, including the failed ones
  * @param failed calls that were refused or have failed
  * @param sentBytes size of the responses and of the events for watchers

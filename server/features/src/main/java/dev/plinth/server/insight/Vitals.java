@@ -1,6 +1,6 @@
 package dev.plinth.server.insight;
 
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import java.util.Map;
 import java.util.Set;
 

@@ -3,8 +3,8 @@ package dev.plinth.server.audit;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.observe.Metrics;
-import dev.plinth.server.shared.observe.TextForm;
+import dev.plinth.server.observability.Metrics;
+import dev.plinth.server.observability.TextForm;
 import dev.plinth.server.testing.CapturedLog;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

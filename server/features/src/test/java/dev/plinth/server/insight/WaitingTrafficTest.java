@@ -12,7 +12,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.call.SlowCalls;
 import dev.plinth.server.clients.call.UnaryCall;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.result.ResponseBody;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;

@@ -5,7 +5,7 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Names;
 import dev.plinth.keyspaces.catalog.Policy;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.x509.CertificateNames;
 import java.util.List;

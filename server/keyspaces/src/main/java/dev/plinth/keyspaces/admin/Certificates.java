@@ -1,14 +1,14 @@
 package dev.plinth.keyspaces.admin;
 
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.files.CredentialFiles;
 import dev.plinth.server.insight.Diagnosis;
 import dev.plinth.server.insight.Diagnosis.Severity;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.pem.PemException;
 import dev.plinth.server.pem.PemKeys;
-import dev.plinth.server.shared.config.ListenUrl;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.config.TlsSettings;
-import dev.plinth.server.shared.observe.SafeText;
 import dev.plinth.server.x509.CertificateNames;
 import dev.plinth.server.x509.RefusedCertificate;
 import java.io.IOException;

@@ -6,7 +6,7 @@ import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.keyspaces.entrance.Choice;
 import dev.plinth.keyspaces.entrance.Rules;
 import dev.plinth.keyspaces.entrance.Visitor;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;

@@ -8,7 +8,7 @@ import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
-import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Disk;
 import io.grpc.MethodDescriptor;

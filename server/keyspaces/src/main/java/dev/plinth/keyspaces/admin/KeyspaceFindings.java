@@ -7,7 +7,7 @@ import dev.plinth.server.insight.Amounts;
 import dev.plinth.server.insight.Diagnosis;
 import dev.plinth.server.insight.Diagnosis.Severity;
 import dev.plinth.server.insight.Examination;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumMap;

@@ -4,7 +4,7 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.Comparator;

@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.admin;
 
 import dev.plinth.keyspaces.catalog.Address;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;

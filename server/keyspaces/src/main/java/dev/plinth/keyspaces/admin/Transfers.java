@@ -4,7 +4,7 @@ import com.google.protobuf.StringValue;
 import dev.plinth.keyspaces.memory.DiskReserve;
 import dev.plinth.mvcc.backend.BackendSnapshot;
 import dev.plinth.server.insight.Amounts;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.snapshot.SavedSnapshot;
 import dev.plinth.walio.io.Clock;

@@ -1,8 +1,8 @@
 package dev.plinth.keyspaces.entrance;
 
 import dev.plinth.keyspaces.replica.PortHosts;
-import dev.plinth.server.shared.config.ListenUrl;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.observability.Log;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;

@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.entrance;
 
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import io.grpc.Status;
 import java.util.Locale;
 

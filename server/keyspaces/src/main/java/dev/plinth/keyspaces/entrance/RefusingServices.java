@@ -12,7 +12,7 @@ import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.rpc.ServedMethod;
-import dev.plinth.server.shared.tls.RemoteIdentity;
+import dev.plinth.server.tls.RemoteIdentity;
 import io.grpc.Status;
 import io.grpc.health.v1.HealthGrpc;
 import io.netty.handler.codec.http.HttpRequest;

@@ -5,7 +5,7 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Keyspace.State;
 import dev.plinth.keyspaces.catalog.Route;
-import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.config.ListenUrl;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;

@@ -3,7 +3,7 @@ package dev.plinth.keyspaces.entrance;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.clients.serving.StoreServices;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 

@@ -2,7 +2,7 @@ package dev.plinth.keyspaces.keeper;
 
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;

@@ -3,7 +3,7 @@ package dev.plinth.keyspaces.keeper;
 import com.google.protobuf.ByteString;
 import dev.plinth.keyspaces.catalog.CatalogStore;
 import dev.plinth.keyspaces.catalog.Change;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -4,7 +4,7 @@ import dev.plinth.keyspaces.catalog.CatalogStore;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.keyspaces.replica.Replicas;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Clock;
 import java.util.function.LongConsumer;
 

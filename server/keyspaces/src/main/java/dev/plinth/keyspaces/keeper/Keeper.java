@@ -2,8 +2,8 @@ package dev.plinth.keyspaces.keeper;
 
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.keyspaces.replica.Replicas;
-import dev.plinth.server.shared.agent.Agent;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Clock;
 import java.util.HashSet;
 import java.util.LinkedHashSet;

@@ -4,7 +4,7 @@ import dev.plinth.keyspaces.catalog.CatalogRows;
 import dev.plinth.keyspaces.catalog.CatalogStore;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.server.boot.extension.OpenedMember;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.Membership;
 import java.io.IOException;

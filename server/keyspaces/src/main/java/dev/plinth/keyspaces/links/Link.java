@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.links;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.Arrays;
 import java.util.HashMap;

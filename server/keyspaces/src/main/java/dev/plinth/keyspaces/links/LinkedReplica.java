@@ -2,11 +2,11 @@ package dev.plinth.keyspaces.links;
 
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.peer.MessageGate;
 import dev.plinth.server.replication.peer.MessageQueue;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.util.Arrays;
 import java.util.List;

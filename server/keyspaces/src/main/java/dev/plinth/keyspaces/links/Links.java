@@ -1,8 +1,8 @@
 package dev.plinth.keyspaces.links;
 
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.MessageReceiver;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.walio.io.Clock;

@@ -4,7 +4,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;

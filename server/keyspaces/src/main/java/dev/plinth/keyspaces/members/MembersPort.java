@@ -1,13 +1,13 @@
 package dev.plinth.keyspaces.members;
 
 import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.server.agent.Agent;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.replication.peer.http.PeerUrl;
 import dev.plinth.server.replication.peer.http.RequestBody;
-import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.state.cluster.ClusterMember;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;

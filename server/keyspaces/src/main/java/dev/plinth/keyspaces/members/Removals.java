@@ -2,7 +2,7 @@ package dev.plinth.keyspaces.members;
 
 import static java.util.concurrent.TimeUnit.SECONDS;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.List;

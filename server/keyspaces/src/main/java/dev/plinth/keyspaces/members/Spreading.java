@@ -3,7 +3,7 @@ package dev.plinth.keyspaces.members;
 import static java.util.concurrent.TimeUnit.MINUTES;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

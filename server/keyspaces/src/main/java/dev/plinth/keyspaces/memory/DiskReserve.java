@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.memory;
 
-import dev.plinth.server.shared.observe.ByteSizes;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.ByteSizes;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.FileSystemStatus;

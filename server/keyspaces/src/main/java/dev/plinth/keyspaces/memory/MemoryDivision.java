@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.memory;
 
-import dev.plinth.server.shared.memory.Allowance;
+import dev.plinth.server.memory.Allowance;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

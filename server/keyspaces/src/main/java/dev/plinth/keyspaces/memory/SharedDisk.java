@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.memory;
 
-import dev.plinth.server.shared.memory.DiskShare;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.memory.DiskShare;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;

@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.replica;
 
 import dev.plinth.keyspaces.catalog.Address;
-import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.config.ListenUrl;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;

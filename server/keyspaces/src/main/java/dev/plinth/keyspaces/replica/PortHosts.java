@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.replica;
 
-import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.config.ListenUrl;
 import io.netty.util.NetUtil;
 import java.net.InetAddress;
 import java.util.ArrayList;

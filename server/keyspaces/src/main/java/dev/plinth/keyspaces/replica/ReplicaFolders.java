@@ -2,8 +2,8 @@ package dev.plinth.keyspaces.replica;
 
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.boot.engine.Surroundings;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;

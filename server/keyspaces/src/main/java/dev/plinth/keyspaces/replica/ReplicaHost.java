@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.replica;
 
 import com.google.protobuf.StringValue;
+import dev.plinth.server.agent.Agent;
 import dev.plinth.server.boot.ConnectedMember;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -10,7 +11,6 @@ import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
 import dev.plinth.server.replication.peer.http.PeerHttp;
-import dev.plinth.server.shared.agent.Agent;
 import io.grpc.MethodDescriptor;
 import java.util.Map;
 

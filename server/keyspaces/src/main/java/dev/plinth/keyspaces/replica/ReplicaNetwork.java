@@ -3,11 +3,11 @@ package dev.plinth.keyspaces.replica;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
 import dev.plinth.server.replication.peer.http.PeerDialer;
-import dev.plinth.server.shared.lifecycle.RunningParts;
 
 /** Connects replicas with those of the same keyspace on other members. */
 public interface ReplicaNetwork {

@@ -7,7 +7,7 @@ import dev.plinth.server.boot.extension.ExtensionProvider;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.clients.fair.Fairness;
-import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.security.SecureRandom;
 import java.util.List;

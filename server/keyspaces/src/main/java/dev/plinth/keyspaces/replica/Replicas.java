@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.replica;
 
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.OptionalLong;

@@ -13,7 +13,7 @@ import dev.plinth.pagestore.Cursor;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.check.Finding;
-import dev.plinth.server.shared.observe.ByteSizes;
+import dev.plinth.server.observability.ByteSizes;
 import dev.plinth.server.state.auth.AuthSize;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;

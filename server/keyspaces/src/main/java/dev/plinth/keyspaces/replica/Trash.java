@@ -1,10 +1,10 @@
 package dev.plinth.keyspaces.replica;
 
 import dev.plinth.keyspaces.threads.ReplicaThreads;
-import dev.plinth.server.shared.agent.Agent;
-import dev.plinth.server.shared.agent.AgentRunner;
-import dev.plinth.server.shared.lifecycle.RunningParts;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.AgentRunner;
+import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;

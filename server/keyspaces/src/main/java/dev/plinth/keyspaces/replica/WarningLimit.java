@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.replica;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Clock;
 import java.util.HashMap;
 import java.util.Map;

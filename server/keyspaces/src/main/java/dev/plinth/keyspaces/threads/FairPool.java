@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.threads;
 
-import dev.plinth.server.shared.threads.Scheduling;
+import dev.plinth.server.threads.Scheduling;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -1,8 +1,8 @@
 package dev.plinth.keyspaces.threads;
 
-import dev.plinth.server.shared.agent.Agent;
-import dev.plinth.server.shared.agent.AgentRunner;
-import dev.plinth.server.shared.agent.TimerBudget;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.AgentRunner;
+import dev.plinth.server.agent.TimerBudget;
 import dev.plinth.walio.io.Clock;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.Executor;

@@ -1,9 +1,9 @@
 package dev.plinth.keyspaces.threads;
 
+import dev.plinth.server.agent.AgentThread;
 import dev.plinth.server.boot.engine.MemberThreads;
-import dev.plinth.server.shared.agent.AgentThread;
-import dev.plinth.server.shared.lifecycle.RunningParts;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.observability.Log;
 
 /** Runs the work of replicas: {@link SharedThreads} in a server, and its own in a simulator. */
 public interface ReplicaThreads {

@@ -1,15 +1,15 @@
 package dev.plinth.keyspaces.threads;
 
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.AgentRunner;
+import dev.plinth.server.agent.AgentThread;
+import dev.plinth.server.agent.TimerBudget;
 import dev.plinth.server.boot.engine.MemberThreads;
-import dev.plinth.server.shared.agent.Agent;
-import dev.plinth.server.shared.agent.AgentRunner;
-import dev.plinth.server.shared.agent.AgentThread;
-import dev.plinth.server.shared.agent.TimerBudget;
-import dev.plinth.server.shared.lifecycle.RunningParts;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.threads.CallThreads;
-import dev.plinth.server.shared.threads.Scheduling;
-import dev.plinth.server.shared.threads.ThreadPools;
+import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.threads.CallThreads;
+import dev.plinth.server.threads.Scheduling;
+import dev.plinth.server.threads.ThreadPools;
 import dev.plinth.walio.io.Clock;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.ArrayList;

@@ -2,7 +2,7 @@ package dev.plinth.keyspaces.entrance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.testing.CapturedLog;
 import java.io.IOException;
 import java.util.Set;

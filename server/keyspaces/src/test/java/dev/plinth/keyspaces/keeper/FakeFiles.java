@@ -3,7 +3,7 @@ package dev.plinth.keyspaces.keeper;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.keyspaces.replica.Replicas;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.storage.DamageException;
 import java.nio.file.Path;
 import java.util.Map;

@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.links;
 
+import dev.plinth.server.agent.TimerBudget;
 import dev.plinth.server.replication.peer.http.PeerUrl;
-import dev.plinth.server.shared.agent.TimerBudget;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.testing.QuietLog;

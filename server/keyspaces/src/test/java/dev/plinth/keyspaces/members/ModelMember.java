@@ -2,10 +2,10 @@ package dev.plinth.keyspaces.members;
 
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.replication.member.Dependents;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.testing.TestClock;

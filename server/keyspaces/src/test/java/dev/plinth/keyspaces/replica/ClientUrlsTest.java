@@ -3,7 +3,7 @@ package dev.plinth.keyspaces.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.keyspaces.catalog.Address;
-import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.config.ListenUrl;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

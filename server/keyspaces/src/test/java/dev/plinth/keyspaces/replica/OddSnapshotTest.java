@@ -16,7 +16,7 @@ import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.snapshot.SavedSnapshot;
 import dev.plinth.walio.io.LinuxDisk;
 import java.nio.charset.StandardCharsets;

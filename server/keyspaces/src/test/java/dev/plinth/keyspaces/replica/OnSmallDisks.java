@@ -13,7 +13,7 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.TestHost.Watched;
 import dev.plinth.server.boot.engine.MemberCore;
-import dev.plinth.server.shared.memory.DiskShare;
+import dev.plinth.server.memory.DiskShare;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.server.shared.lifecycle.RunningParts;
+import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
 import dev.plinth.walio.io.Disk;

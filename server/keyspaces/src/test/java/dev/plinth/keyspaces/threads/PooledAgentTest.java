@@ -2,9 +2,9 @@ package dev.plinth.keyspaces.threads;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.agent.Agent;
-import dev.plinth.server.shared.agent.AgentRunner;
-import dev.plinth.server.shared.agent.TimerBudget;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.AgentRunner;
+import dev.plinth.server.agent.TimerBudget;
 import dev.plinth.server.testing.TestClock;
 import java.util.ArrayList;
 import java.util.List;

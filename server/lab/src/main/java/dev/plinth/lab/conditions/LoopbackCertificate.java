@@ -2,7 +2,7 @@ package dev.plinth.lab.conditions;
 
 import dev.plinth.client.TlsConfig;
 import dev.plinth.client.engine.TlsFiles;
-import dev.plinth.server.shared.tls.SelfSigned;
+import dev.plinth.server.tls.SelfSigned;
 import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
 import java.nio.file.Files;

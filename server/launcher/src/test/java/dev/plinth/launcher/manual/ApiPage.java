@@ -5,7 +5,7 @@ import static dev.plinth.launcher.manual.Page.code;
 import dev.plinth.server.clients.gateway.EndpointTable;
 import dev.plinth.server.clients.status.HttpRoute;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
-import dev.plinth.server.shared.routes.Route;
+import dev.plinth.server.routes.Route;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;

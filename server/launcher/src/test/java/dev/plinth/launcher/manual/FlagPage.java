@@ -2,10 +2,10 @@ package dev.plinth.launcher.manual;
 
 import static dev.plinth.launcher.manual.Page.code;
 
-import dev.plinth.server.shared.config.FeatureGates;
-import dev.plinth.server.shared.config.FlagSyntax;
-import dev.plinth.server.shared.config.FlagTable;
-import dev.plinth.server.shared.config.GoFlag;
+import dev.plinth.server.config.FeatureGates;
+import dev.plinth.server.config.FlagSyntax;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.GoFlag;
 import java.util.Locale;
 import java.util.function.Predicate;
 

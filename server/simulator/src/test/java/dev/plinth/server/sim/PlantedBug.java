@@ -1,10 +1,10 @@
 package dev.plinth.server.sim;
 
 import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.server.agent.Agent;
 import dev.plinth.server.replication.consensus.SnapshotKeeper;
 import dev.plinth.server.replication.consensus.WalWriter;
 import dev.plinth.server.replication.member.Barrier;
-import dev.plinth.server.shared.agent.Agent;
 import dev.plinth.server.sim.availability.TwinSimulation;
 import dev.plinth.walio.io.DiskFile;
 import java.lang.classfile.CodeBuilder;

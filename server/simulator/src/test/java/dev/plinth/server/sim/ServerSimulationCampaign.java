@@ -1,8 +1,8 @@
 package dev.plinth.server.sim;
 
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
-import dev.plinth.server.shared.observe.SinkLoggerFinder;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
+import dev.plinth.server.observability.SinkLoggerFinder;
 import dev.plinth.server.sim.campaign.Outcome;
 import java.util.List;
 import java.util.function.Consumer;

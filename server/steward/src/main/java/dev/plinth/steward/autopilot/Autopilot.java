@@ -1,7 +1,7 @@
 package dev.plinth.steward.autopilot;
 
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.steward.rules.Duty;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;

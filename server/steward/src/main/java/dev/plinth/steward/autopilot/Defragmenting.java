@@ -1,7 +1,7 @@
 package dev.plinth.steward.autopilot;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
-import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Space;

@@ -1,6 +1,6 @@
 package dev.plinth.steward.autopilot;
 
-import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Situation;

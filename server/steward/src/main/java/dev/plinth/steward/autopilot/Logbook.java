@@ -1,11 +1,11 @@
 package dev.plinth.steward.autopilot;
 
-import dev.plinth.server.shared.config.GoDuration;
-import dev.plinth.server.shared.observe.Counter;
-import dev.plinth.server.shared.observe.Gauge;
-import dev.plinth.server.shared.observe.Labeled;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.config.GoDuration;
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Gauge;
+import dev.plinth.server.observability.Labeled;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.steward.survey.AutopilotStatus;
 import java.util.ArrayList;
 import java.util.EnumMap;

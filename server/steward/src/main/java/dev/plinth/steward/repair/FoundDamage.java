@@ -1,6 +1,6 @@
 package dev.plinth.steward.repair;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.storage.MarkFile;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;

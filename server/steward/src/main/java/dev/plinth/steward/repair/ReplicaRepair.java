@@ -1,6 +1,6 @@
 package dev.plinth.steward.repair;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.steward.rules.Duty;
 import dev.plinth.steward.rules.Notice;
 import dev.plinth.steward.rules.Step;

@@ -1,8 +1,8 @@
 package dev.plinth.steward.repair;
 
-import dev.plinth.server.shared.observe.Counter;
-import dev.plinth.server.shared.observe.Gauge;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Gauge;
+import dev.plinth.server.observability.Metrics;
 
 /** Metrics about the scrub, which regularly reads all of the member's files to find damage. */
 final class ScrubMetrics {

@@ -1,7 +1,7 @@
 package dev.plinth.steward.rules;
 
 import dev.plinth.server.boot.extension.StartPlan;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.steward.survey.Report;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;

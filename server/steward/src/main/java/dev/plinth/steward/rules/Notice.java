@@ -1,6 +1,6 @@
 package dev.plinth.steward.rules;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.steward.survey.AutopilotStatus;
 import java.util.function.BiConsumer;
 

@@ -1,10 +1,10 @@
 package dev.plinth.steward.statefulset;
 
-import dev.plinth.server.shared.config.ConfigException;
-import dev.plinth.server.shared.config.ListenUrl;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.ConfigException;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.Membership;

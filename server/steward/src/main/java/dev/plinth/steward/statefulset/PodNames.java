@@ -1,6 +1,6 @@
 package dev.plinth.steward.statefulset;
 
-import dev.plinth.server.shared.config.ConfigException;
+import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.steward.rules.Step;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.plinth.steward.statefulset;
 
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.walio.io.Disk;

@@ -1,12 +1,12 @@
 package dev.plinth.steward.autopilot;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.member.Dependents;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
-import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.testing.AwaitedLines;
 import dev.plinth.server.testing.TestClock;

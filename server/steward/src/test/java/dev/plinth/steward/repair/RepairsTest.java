@@ -2,12 +2,12 @@ package dev.plinth.steward.repair;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.Dependents;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
-import dev.plinth.server.shared.config.ConfigRules;
-import dev.plinth.server.shared.config.FlagParser;
-import dev.plinth.server.shared.config.FlagTable;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.server.state.storage.DataDir;

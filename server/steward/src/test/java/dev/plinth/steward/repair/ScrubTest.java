@@ -3,11 +3,11 @@ package dev.plinth.steward.repair;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.boot.WholeMember;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.ClusterCalls;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
 import dev.plinth.server.state.storage.DamagedReads;
 import dev.plinth.server.testing.AwaitedLines;
 import dev.plinth.steward.Stewardship;

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.Gson;
 import com.google.gson.JsonElement;
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.harness.CommandRun;
-import dev.plinth.server.shared.config.ConfigRules;
-import dev.plinth.server.shared.config.FlagParser;
-import dev.plinth.server.shared.config.FlagTable;
 import dev.plinth.walio.peers.Peers;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -3,10 +3,10 @@ package dev.plinth.steward.statefulset;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.server.shared.config.ConfigException;
-import dev.plinth.server.shared.config.ConfigRules;
-import dev.plinth.server.shared.config.FlagParser;
-import dev.plinth.server.shared.config.FlagTable;
+import dev.plinth.server.config.ConfigException;
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.testing.QuietLog;

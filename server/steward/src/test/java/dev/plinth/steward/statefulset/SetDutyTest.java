@@ -3,7 +3,7 @@ package dev.plinth.steward.statefulset;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.boot.WholeMember;
-import dev.plinth.server.shared.config.ConfigException;
+import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.steward.rules.Notice;
 import dev.plinth.steward.rules.Safety;

@@ -3,7 +3,7 @@ package dev.plinth.testing.frameworks;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
-import dev.plinth.server.shared.config.Build;
+import dev.plinth.server.config.Build;
 import dev.plinth.testing.frameworks.Project.Form;
 import dev.plinth.walio.peers.Sizes;
 import java.io.IOException;

@@ -12,7 +12,7 @@ import dev.plinth.server.backup.restore.Goal;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.HistoryChoice.Extent;
 import dev.plinth.server.backup.restore.Replay;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.Clock;

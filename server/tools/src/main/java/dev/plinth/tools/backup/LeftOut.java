@@ -7,7 +7,7 @@ import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.Disk;

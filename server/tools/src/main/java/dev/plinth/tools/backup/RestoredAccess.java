@@ -4,7 +4,7 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.StoredCatalog;
 import dev.plinth.server.files.AbsolutePath;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

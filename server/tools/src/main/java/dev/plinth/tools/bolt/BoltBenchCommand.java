@@ -3,7 +3,7 @@ package dev.plinth.tools.bolt;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.Flag;

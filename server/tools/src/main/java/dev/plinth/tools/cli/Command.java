@@ -1,6 +1,6 @@
 package dev.plinth.tools.cli;
 
-import dev.plinth.server.shared.config.Build;
+import dev.plinth.server.config.Build;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,7 +1,7 @@
 package dev.plinth.tools.cli;
 
+import dev.plinth.server.config.PathEncoding;
 import dev.plinth.server.secrets.Secrets;
-import dev.plinth.server.shared.config.PathEncoding;
 import dev.plinth.tools.text.Console;
 import java.nio.file.InvalidPathException;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package dev.plinth.tools.cli;
 
-import dev.plinth.server.shared.config.FlagSyntax;
-import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.config.FlagSyntax;
+import dev.plinth.server.config.GoDuration;
 
 /** The type of a flag's value, with pflag's name for it. */
 public enum FlagType {

@@ -1,6 +1,6 @@
 package dev.plinth.tools.cli;
 
-import dev.plinth.server.shared.config.GoInteger;
+import dev.plinth.server.config.GoInteger;
 import java.math.BigInteger;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,6 @@
 package dev.plinth.tools.cli;
 
-import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.config.GoDuration;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;

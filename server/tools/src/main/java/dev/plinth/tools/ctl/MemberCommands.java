@@ -8,7 +8,7 @@ import dev.plinth.api.etcdserverpb.MemberListRequest;
 import dev.plinth.api.etcdserverpb.MemberPromoteRequest;
 import dev.plinth.api.etcdserverpb.MemberRemoveRequest;
 import dev.plinth.api.etcdserverpb.MemberUpdateRequest;
-import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.config.ListenUrl;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;

@@ -5,7 +5,7 @@ import dev.plinth.server.insight.Checkup;
 import dev.plinth.server.insight.Diagnosis;
 import dev.plinth.server.insight.Diagnosis.Severity;
 import dev.plinth.server.insight.Examination;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.ArrayList;
 import java.util.HashSet;

@@ -1,7 +1,7 @@
 package dev.plinth.tools.insight;
 
 import dev.plinth.server.clients.api.InsightCalls;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.print.Table;

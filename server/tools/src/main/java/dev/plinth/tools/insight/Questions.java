@@ -10,7 +10,7 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.insight.InsightRequest;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.client.CallFailure;

@@ -2,7 +2,7 @@ package dev.plinth.tools.insight;
 
 import dev.plinth.server.insight.Diagnosis;
 import dev.plinth.server.insight.Diagnosis.Severity;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.steward.survey.AutopilotStatus;
 import java.util.ArrayList;
 import java.util.List;

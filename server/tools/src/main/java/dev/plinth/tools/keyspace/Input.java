@@ -2,7 +2,7 @@ package dev.plinth.tools.keyspace;
 
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Policy.Decision;
-import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.insight.Layout;

@@ -13,7 +13,7 @@ import dev.plinth.api.etcdserverpb.MemberRemoveResponse;
 import dev.plinth.api.etcdserverpb.MemberUpdateResponse;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.WatchResponse;
-import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.text.Console;
 import java.util.List;
 import java.util.Locale;

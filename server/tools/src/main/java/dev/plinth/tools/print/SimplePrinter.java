@@ -32,7 +32,7 @@ import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
 import dev.plinth.api.mvccpb.KeyValue;
-import dev.plinth.server.shared.config.GoDuration;
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.RawText;
 import java.util.HexFormat;

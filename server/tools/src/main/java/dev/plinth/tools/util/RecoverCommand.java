@@ -3,7 +3,7 @@ package dev.plinth.tools.util;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;

@@ -1,6 +1,6 @@
 package dev.plinth.tools.util;
 
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.tools.backup.LeftOut;

@@ -2,7 +2,7 @@ package dev.plinth.tools.util;
 
 import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.server.files.AbsolutePath;
-import dev.plinth.server.shared.observe.SafeText;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.text.FileErrors;

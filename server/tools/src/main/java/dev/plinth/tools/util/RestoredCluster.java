@@ -1,9 +1,9 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.server.config.ConfigException;
+import dev.plinth.server.config.InitialCluster;
+import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.replication.peer.http.PeerUrl;
-import dev.plinth.server.shared.config.ConfigException;
-import dev.plinth.server.shared.config.InitialCluster;
-import dev.plinth.server.shared.config.ListenUrl;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;

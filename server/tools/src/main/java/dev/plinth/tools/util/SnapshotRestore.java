@@ -14,7 +14,7 @@ import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.raft.SnapshotMetadata;
-import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;

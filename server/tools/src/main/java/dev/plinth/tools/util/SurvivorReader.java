@@ -16,7 +16,7 @@ import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.EntryType;
 import dev.plinth.raft.RaftDecodeException;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.server.state.storage.WalMetadata;

@@ -1,7 +1,7 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.handshake.JdkSettings;
-import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandLine;
 import dev.plinth.tools.cli.CompletionCommand;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.boot.EmbeddedMember;
 import dev.plinth.server.harness.LoopbackPorts;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.tools.insight.Ctl;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.util.UtilTool;

@@ -7,7 +7,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.tools.backup.DatabaseBuilder;

@@ -3,7 +3,7 @@ package dev.plinth.server.clients.api;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.fair.DeliveryTurn;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.walio.io.SystemClock;
 import org.openjdk.jcstress.annotations.Actor;
 import org.openjdk.jcstress.annotations.Arbiter;

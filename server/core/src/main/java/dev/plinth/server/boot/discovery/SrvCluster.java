@@ -1,7 +1,7 @@
 package dev.plinth.server.boot.discovery;
 
-import dev.plinth.server.shared.config.ListenUrl;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.observability.Log;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.util.ArrayList;

@@ -1,15 +1,15 @@
 package dev.plinth.server.boot.engine;
 
+import dev.plinth.server.agent.Timers;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.maintenance.DamageWatch;
 import dev.plinth.server.replication.reconfiguration.CorruptionHandover;
 import dev.plinth.server.replication.reconfiguration.DamageHandover;
 import dev.plinth.server.replication.reconfiguration.Succession;
-import dev.plinth.server.shared.agent.Timers;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.PageDamage;

@@ -1,11 +1,11 @@
 package dev.plinth.server.boot.engine;
 
 import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.server.config.GoDuration;
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.Consensus;
-import dev.plinth.server.shared.config.GoDuration;
-import dev.plinth.server.shared.observe.Counter;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.cluster.ClusterVersionMetric;
 import dev.plinth.server.state.cluster.MemberVersion;
 import dev.plinth.server.state.storage.FormerVersion;

@@ -1,7 +1,7 @@
 package dev.plinth.server.boot.engine;
 
-import dev.plinth.server.shared.agent.AgentRunner;
-import dev.plinth.server.shared.threads.CallThreads;
+import dev.plinth.server.agent.AgentRunner;
+import dev.plinth.server.threads.CallThreads;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;

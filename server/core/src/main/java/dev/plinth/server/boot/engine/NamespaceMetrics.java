@@ -2,7 +2,7 @@ package dev.plinth.server.boot.engine;
 
 import dev.plinth.mvcc.quota.NamespaceQuotas;
 import dev.plinth.mvcc.quota.NamespaceUsage;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.Map;

@@ -1,10 +1,10 @@
 package dev.plinth.server.boot.engine;
 
 import dev.plinth.server.clients.encoding.ErrorMapping;
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Labeled;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.reconfiguration.ClusterOperations;
-import dev.plinth.server.shared.observe.Counter;
-import dev.plinth.server.shared.observe.Labeled;
-import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.result.RefusedException;
 
 /** Counts the learners that this member has promoted as the leader, or refused to promote. */

@@ -1,8 +1,8 @@
 package dev.plinth.server.boot.engine;
 
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;

@@ -1,9 +1,9 @@
 package dev.plinth.server.boot.engine;
 
+import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.files.CredentialFiles;
-import dev.plinth.server.shared.config.GoDuration;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.auth.JwtException;
 import dev.plinth.server.state.auth.JwtOptions;
 import dev.plinth.server.state.auth.JwtTokens;

@@ -1,8 +1,8 @@
 package dev.plinth.server.boot.extension;
 
-import dev.plinth.server.shared.config.ConfigException;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.ConfigException;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Clock;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

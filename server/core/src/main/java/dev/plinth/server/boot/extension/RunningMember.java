@@ -1,6 +1,7 @@
 package dev.plinth.server.boot.extension;
 
 import com.google.protobuf.StringValue;
+import dev.plinth.server.agent.Agent;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryHandler;
@@ -9,7 +10,6 @@ import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
 import dev.plinth.server.replication.peer.http.PeerHttp;
-import dev.plinth.server.shared.agent.Agent;
 import io.grpc.MethodDescriptor;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.List;

@@ -1,9 +1,9 @@
 package dev.plinth.server.boot.extension;
 
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
 import dev.plinth.server.replication.peer.http.PeerHttp;
-import dev.plinth.server.shared.config.ListenUrl;
-import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.walio.io.Disk;
 import java.util.List;

@@ -1,16 +1,16 @@
 package dev.plinth.server.boot.formation;
 
+import dev.plinth.server.config.DiscoveryConfig;
 import dev.plinth.server.handshake.Dialer;
 import dev.plinth.server.handshake.TlsProfile;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.GrpcChannels;
 import dev.plinth.server.outbound.Routes;
 import dev.plinth.server.outbound.Sockets;
-import dev.plinth.server.shared.config.DiscoveryConfig;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.tls.LoggedRenewals;
-import dev.plinth.server.shared.tls.TlsException;
+import dev.plinth.server.tls.LoggedRenewals;
+import dev.plinth.server.tls.TlsException;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.channel.EventLoopGroup;

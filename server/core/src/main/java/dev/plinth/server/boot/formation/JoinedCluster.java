@@ -1,11 +1,11 @@
 package dev.plinth.server.boot.formation;
 
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster.Described;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster.MemberVersions;
 import dev.plinth.server.replication.peer.http.PeerUrl;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.Versions;

@@ -2,12 +2,12 @@ package dev.plinth.server.boot.formation;
 
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.Peer;
+import dev.plinth.server.config.InitialCluster;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
 import dev.plinth.server.replication.peer.http.PeerUrl;
-import dev.plinth.server.shared.config.InitialCluster;
-import dev.plinth.server.shared.config.ListenUrl;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.MemberJson;

@@ -1,10 +1,10 @@
 package dev.plinth.server.boot.process;
 
-import dev.plinth.server.shared.config.ConfigRules;
-import dev.plinth.server.shared.config.FlagValues;
-import dev.plinth.server.shared.config.GoFlag;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.FlagValues;
+import dev.plinth.server.config.GoFlag;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.apply.V2Data;
 import java.util.Map;
 

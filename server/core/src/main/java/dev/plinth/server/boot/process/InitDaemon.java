@@ -1,7 +1,7 @@
 package dev.plinth.server.boot.process;
 
 import dev.plinth.server.clients.listener.SocketLoops;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;

@@ -1,14 +1,14 @@
 package dev.plinth.server.boot.process;
 
 import dev.plinth.server.clients.listener.ListenerOptions;
-import dev.plinth.server.shared.config.Build;
-import dev.plinth.server.shared.config.FeatureGates.Gate;
-import dev.plinth.server.shared.config.GoDuration;
-import dev.plinth.server.shared.config.ListenUrl;
-import dev.plinth.server.shared.config.MaintenanceConfig;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.observe.ByteSizes;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.Build;
+import dev.plinth.server.config.FeatureGates.Gate;
+import dev.plinth.server.config.GoDuration;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.config.MaintenanceConfig;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.observability.ByteSizes;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.TreeSet;

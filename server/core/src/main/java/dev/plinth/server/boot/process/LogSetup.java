@@ -2,14 +2,14 @@ package dev.plinth.server.boot.process;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.plinth.server.shared.config.LogRotation;
-import dev.plinth.server.shared.config.PathEncoding;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.observe.JournalStream;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
-import dev.plinth.server.shared.observe.RotatingFile;
-import dev.plinth.server.shared.observe.SinkLoggerFinder;
+import dev.plinth.server.config.LogRotation;
+import dev.plinth.server.config.PathEncoding;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.observability.JournalStream;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
+import dev.plinth.server.observability.RotatingFile;
+import dev.plinth.server.observability.SinkLoggerFinder;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;

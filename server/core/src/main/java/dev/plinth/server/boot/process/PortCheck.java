@@ -1,9 +1,9 @@
 package dev.plinth.server.boot.process;
 
 import dev.plinth.server.clients.listener.SocketLoops;
-import dev.plinth.server.shared.config.ListenUrl;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;

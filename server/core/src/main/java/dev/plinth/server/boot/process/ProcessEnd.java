@@ -1,6 +1,6 @@
 package dev.plinth.server.boot.process;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.BlockedOutput;
 
 /**

@@ -1,7 +1,7 @@
 package dev.plinth.server.boot.process;
 
-import dev.plinth.server.shared.config.Build;
-import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.config.Build;
+import dev.plinth.server.config.CompatVersion;
 import java.io.PrintStream;
 import java.util.Locale;
 

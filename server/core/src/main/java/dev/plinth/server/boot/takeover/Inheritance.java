@@ -1,7 +1,7 @@
 package dev.plinth.server.boot.takeover;
 
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.WriteAheadLog.ClosedLog;
 import dev.plinth.walio.WritePath;
 import java.util.List;

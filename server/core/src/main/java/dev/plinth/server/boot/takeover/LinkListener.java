@@ -1,7 +1,7 @@
 package dev.plinth.server.boot.takeover;
 
 import dev.plinth.server.clients.listener.SocketLoops;
-import dev.plinth.server.shared.sockets.ListeningSocket;
+import dev.plinth.server.sockets.ListeningSocket;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.epoll.EpollDomainSocketChannel;

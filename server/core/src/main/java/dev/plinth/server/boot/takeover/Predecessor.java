@@ -1,6 +1,6 @@
 package dev.plinth.server.boot.takeover;
 
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.LinuxDisk;

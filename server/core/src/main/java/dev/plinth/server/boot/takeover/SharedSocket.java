@@ -1,7 +1,7 @@
 package dev.plinth.server.boot.takeover;
 
 import dev.plinth.server.boot.process.PortCheck;
-import dev.plinth.server.shared.config.ListenUrl;
+import dev.plinth.server.config.ListenUrl;
 import io.netty.channel.unix.FileDescriptor;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,10 +2,10 @@ package dev.plinth.server.boot.takeover;
 
 import dev.plinth.server.boot.process.PortCheck;
 import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.peer.http.PeerListener;
-import dev.plinth.server.shared.config.ListenUrl;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.sockets.ListeningSocket;
+import dev.plinth.server.sockets.ListeningSocket;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.util.ArrayList;

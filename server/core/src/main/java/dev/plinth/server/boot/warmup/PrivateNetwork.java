@@ -4,7 +4,7 @@ import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.Sockets;
 import dev.plinth.server.replication.peer.http.PeerDialer;
-import dev.plinth.server.shared.sockets.ListeningSocket;
+import dev.plinth.server.sockets.ListeningSocket;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;

@@ -2,8 +2,8 @@ package dev.plinth.server.boot.warmup;
 
 import com.google.protobuf.MessageLite;
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.shared.threads.FairReads;
-import dev.plinth.server.shared.tls.ClientTls;
+import dev.plinth.server.threads.FairReads;
+import dev.plinth.server.tls.ClientTls;
 import dev.plinth.walio.io.Clock;
 import io.grpc.MethodDescriptor;
 import io.netty.buffer.ByteBuf;

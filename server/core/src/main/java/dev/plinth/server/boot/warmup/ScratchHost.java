@@ -2,10 +2,10 @@ package dev.plinth.server.boot.warmup;
 
 import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.clients.listener.SocketLoops;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.lifecycle.RunningParts;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;

@@ -2,9 +2,9 @@ package dev.plinth.server.boot.warmup;
 
 import com.sun.management.UnixOperatingSystemMXBean;
 import dev.plinth.server.clients.gateway.HttpGateway;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.threads.Scheduling;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.threads.Scheduling;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;

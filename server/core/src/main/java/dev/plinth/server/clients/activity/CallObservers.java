@@ -1,7 +1,7 @@
 package dev.plinth.server.clients.activity;
 
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.rpc.Call;
-import dev.plinth.server.shared.observe.Log;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;

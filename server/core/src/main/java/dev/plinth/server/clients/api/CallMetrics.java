@@ -4,13 +4,13 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.plinth.server.clients.encoding.ErrorMapping;
+import dev.plinth.server.observability.Buckets;
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Histogram;
+import dev.plinth.server.observability.Labeled;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
-import dev.plinth.server.shared.observe.Buckets;
-import dev.plinth.server.shared.observe.Counter;
-import dev.plinth.server.shared.observe.Histogram;
-import dev.plinth.server.shared.observe.Labeled;
-import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.walio.io.Clock;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;

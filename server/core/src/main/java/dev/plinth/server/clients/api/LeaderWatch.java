@@ -1,7 +1,7 @@
 package dev.plinth.server.clients.api;
 
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.shared.observe.Log;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;

@@ -1,8 +1,8 @@
 package dev.plinth.server.clients.api;
 
-import dev.plinth.server.shared.observe.Buckets;
-import dev.plinth.server.shared.observe.Histogram;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Buckets;
+import dev.plinth.server.observability.Histogram;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.walio.io.Clock;
 
 /**

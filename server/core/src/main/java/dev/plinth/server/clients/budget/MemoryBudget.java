@@ -1,11 +1,11 @@
 package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.shared.memory.Allowance;
-import dev.plinth.server.shared.memory.MemoryPlan;
-import dev.plinth.server.shared.memory.MemoryPool;
-import dev.plinth.server.shared.memory.MemoryShare;
-import dev.plinth.server.shared.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.memory.MemoryPlan;
+import dev.plinth.server.memory.MemoryPool;
+import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.MemoryShare.Kind;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.Collections;
 import java.util.EnumMap;

@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.budget;
 
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.LongSupplier;

@@ -1,9 +1,9 @@
 package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.memory.MemoryPool;
+import dev.plinth.server.memory.MemoryShare.Kind;
 import dev.plinth.server.rpc.Call;
-import dev.plinth.server.shared.memory.MemoryPool;
-import dev.plinth.server.shared.memory.MemoryShare.Kind;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;

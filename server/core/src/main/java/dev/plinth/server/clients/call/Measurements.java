@@ -1,8 +1,8 @@
 package dev.plinth.server.clients.call;
 
 import dev.plinth.server.clients.activity.CallObservers;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.apply.ApplyRecorder;
 import dev.plinth.walio.io.Clock;
 

@@ -2,8 +2,8 @@ package dev.plinth.server.clients.call;
 
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.encoding.RequestDecoder;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.rpc.Call;
-import dev.plinth.server.shared.observe.Log;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.call;
 
-import dev.plinth.server.shared.memory.MemoryPlan;
+import dev.plinth.server.memory.MemoryPlan;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;

@@ -5,8 +5,8 @@ import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.clients.fair.KeyspaceShare;
-import dev.plinth.server.shared.threads.CallThreads;
 import dev.plinth.server.state.auth.Passwords;
+import dev.plinth.server.threads.CallThreads;
 import java.util.random.RandomGenerator;
 
 /**

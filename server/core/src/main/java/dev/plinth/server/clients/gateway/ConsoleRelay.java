@@ -12,7 +12,7 @@ import dev.plinth.server.clients.json.JsonResponses;
 import dev.plinth.server.clients.json.JsonShape;
 import dev.plinth.server.clients.json.JsonSyntaxException;
 import dev.plinth.server.clients.status.WebConsole;
-import dev.plinth.server.shared.tls.RemoteIdentity;
+import dev.plinth.server.tls.RemoteIdentity;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusException;

@@ -1,7 +1,7 @@
 package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.json.JsonMapping;
-import dev.plinth.server.shared.tls.RemoteIdentity;
+import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.QueryStringDecoder;

@@ -2,8 +2,8 @@ package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.clients.listener.PlainHttp;
-import dev.plinth.server.shared.threads.LoopTurns;
-import dev.plinth.server.shared.tls.RemoteIdentity;
+import dev.plinth.server.threads.LoopTurns;
+import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFutureListener;

@@ -5,7 +5,7 @@ import dev.plinth.server.http2.HeaderBlock;
 import dev.plinth.server.http2.RequestHead;
 import dev.plinth.server.http2.ServerStream;
 import dev.plinth.server.http2.StreamListener;
-import dev.plinth.server.shared.tls.RemoteIdentity;
+import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoop;

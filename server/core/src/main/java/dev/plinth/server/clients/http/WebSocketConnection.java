@@ -2,7 +2,7 @@ package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.listener.PlainHttp;
 import dev.plinth.server.http2.ConnectionMeter;
-import dev.plinth.server.shared.tls.RemoteIdentity;
+import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;

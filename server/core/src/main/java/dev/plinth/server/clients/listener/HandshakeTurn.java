@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.listener;
 
-import dev.plinth.server.shared.threads.LoopTurns;
+import dev.plinth.server.threads.LoopTurns;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;

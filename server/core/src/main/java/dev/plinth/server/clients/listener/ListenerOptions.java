@@ -1,7 +1,7 @@
 package dev.plinth.server.clients.listener;
 
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.shared.memory.MemoryPlan;
+import dev.plinth.server.memory.MemoryPlan;
 import org.jspecify.annotations.Nullable;
 
 /**

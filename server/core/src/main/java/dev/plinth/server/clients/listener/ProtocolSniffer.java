@@ -6,7 +6,7 @@ import dev.plinth.server.http2.ConnectionSettings;
 import dev.plinth.server.http2.RequestHandler;
 import dev.plinth.server.rpc.GrpcRequests;
 import dev.plinth.server.rpc.MethodTable;
-import dev.plinth.server.shared.tls.RemoteIdentity;
+import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;

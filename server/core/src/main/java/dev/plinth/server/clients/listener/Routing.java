@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.listener;
 
-import dev.plinth.server.shared.tls.ServerTls;
+import dev.plinth.server.tls.ServerTls;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;

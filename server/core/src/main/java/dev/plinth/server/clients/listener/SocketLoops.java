@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.listener;
 
-import dev.plinth.server.shared.sockets.ListeningSocket;
+import dev.plinth.server.sockets.ListeningSocket;
 import dev.plinth.walio.io.OptionalCall;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;

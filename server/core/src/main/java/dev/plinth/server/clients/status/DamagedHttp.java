@@ -4,7 +4,7 @@ import dev.plinth.server.clients.http.DispatchedHttp;
 import dev.plinth.server.clients.http.Exchange;
 import dev.plinth.server.clients.http.HttpConnection;
 import dev.plinth.server.clients.http.HttpResponder;
-import dev.plinth.server.shared.tls.RemoteIdentity;
+import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.QueryStringDecoder;

@@ -1,9 +1,9 @@
 package dev.plinth.server.clients.status;
 
-import dev.plinth.server.shared.observe.Counter;
-import dev.plinth.server.shared.observe.Gauge;
-import dev.plinth.server.shared.observe.Labeled;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Gauge;
+import dev.plinth.server.observability.Labeled;
+import dev.plinth.server.observability.Metrics;
 import java.util.List;
 
 /**

@@ -7,7 +7,7 @@ import dev.plinth.raft.ReplicationState;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.StorageException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.V2Store;

@@ -5,7 +5,7 @@ import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Role;
 import dev.plinth.raft.SoftState;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;

@@ -6,7 +6,7 @@ import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.raft.RaftStorage;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.StorageException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.walio.LogCursor;
 import dev.plinth.walio.LogEntry;

@@ -1,8 +1,8 @@
 package dev.plinth.server.replication.consensus;
 
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.RaftWaker;
 import dev.plinth.server.replication.proposals.ProposalPacer;
-import dev.plinth.server.shared.agent.Agent;
-import dev.plinth.server.shared.agent.RaftWaker;
 
 /** Which threads do the work of the raft loop and of its workers. */
 enum TurnPolicy {

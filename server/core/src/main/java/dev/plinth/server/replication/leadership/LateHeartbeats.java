@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.leadership;
 
-import dev.plinth.server.shared.config.GoDuration;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.GoDuration;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.HashMap;
 import java.util.Map;

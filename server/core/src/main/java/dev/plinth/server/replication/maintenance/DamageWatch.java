@@ -1,10 +1,10 @@
 package dev.plinth.server.replication.maintenance;
 
 import dev.plinth.mvcc.Compactor;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.ConsensusMember;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.PageDamage;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.member;
 
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.state.cluster.ClusterMember;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.peer;
 
 import dev.plinth.raft.Message;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.Set;
 import java.util.function.BooleanSupplier;

@@ -1,11 +1,11 @@
 package dev.plinth.server.replication.peer;
 
-import dev.plinth.server.shared.observe.Buckets;
-import dev.plinth.server.shared.observe.Counter;
-import dev.plinth.server.shared.observe.Gauge;
-import dev.plinth.server.shared.observe.Histogram;
-import dev.plinth.server.shared.observe.Labeled;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Buckets;
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Gauge;
+import dev.plinth.server.observability.Histogram;
+import dev.plinth.server.observability.Labeled;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;

@@ -2,8 +2,8 @@ package dev.plinth.server.replication.peer;
 
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
+import dev.plinth.server.lifecycle.Warmth;
 import dev.plinth.server.replication.peer.codec.StreamKind;
-import dev.plinth.server.shared.lifecycle.Warmth;
 import dev.plinth.server.state.cluster.MemberIds;
 import io.netty.channel.Channel;
 import io.netty.channel.EventLoop;

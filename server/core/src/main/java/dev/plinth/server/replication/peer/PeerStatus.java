@@ -1,6 +1,6 @@
 package dev.plinth.server.replication.peer;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.walio.io.Clock;
 import java.util.OptionalLong;

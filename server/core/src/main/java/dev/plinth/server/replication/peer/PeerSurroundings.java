@@ -1,10 +1,10 @@
 package dev.plinth.server.replication.peer;
 
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.walio.io.Clock;
 
 /**

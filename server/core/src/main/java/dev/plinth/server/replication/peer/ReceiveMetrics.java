@@ -1,8 +1,8 @@
 package dev.plinth.server.replication.peer;
 
-import dev.plinth.server.shared.observe.Counter;
-import dev.plinth.server.shared.observe.Gauge;
-import dev.plinth.server.shared.observe.Histogram;
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Gauge;
+import dev.plinth.server.observability.Histogram;
 
 /** Metrics about the messages from one sender. Any thread; updates cost one addition. */
 public final class ReceiveMetrics {

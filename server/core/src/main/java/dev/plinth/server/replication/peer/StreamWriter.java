@@ -2,10 +2,10 @@ package dev.plinth.server.replication.peer;
 
 import dev.plinth.raft.Message;
 import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.peer.codec.StreamEncoder;
 import dev.plinth.server.replication.peer.codec.StreamKind;
 import dev.plinth.server.replication.peer.codec.WarmthNotice;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.wire.ChunkWriter;
 import io.netty.buffer.ByteBuf;

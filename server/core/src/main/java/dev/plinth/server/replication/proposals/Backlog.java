@@ -3,7 +3,7 @@ package dev.plinth.server.replication.proposals;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.RawNode;
-import dev.plinth.server.shared.memory.Allowance;
+import dev.plinth.server.memory.Allowance;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;

@@ -2,11 +2,11 @@ package dev.plinth.server.replication.versions;
 
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.membershippb.DowngradeInfoSetRequest;
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.shared.config.CompatVersion;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.Versions;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.CompletableFuture;

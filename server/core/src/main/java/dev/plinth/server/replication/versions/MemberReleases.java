@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.versions;
 
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.Versions;
 import dev.plinth.walio.io.Clock;

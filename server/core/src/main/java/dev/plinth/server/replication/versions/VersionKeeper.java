@@ -2,9 +2,9 @@ package dev.plinth.server.replication.versions;
 
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.membershippb.ClusterVersionSetRequest;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.Versions;
 import dev.plinth.server.state.result.RefusedException;
 import org.jspecify.annotations.Nullable;

@@ -30,7 +30,7 @@ import dev.plinth.api.etcdserverpb.InternalAuthenticateRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.key.KeyBytes;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -15,7 +15,7 @@ import dev.plinth.api.etcdserverpb.AuthUserDeleteRequest;
 import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.plinth.api.etcdserverpb.AuthUserRevokeRoleRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import java.util.List;
 
 /** Logs changes of users, roles and permissions in etcd's words, which audits search for. */

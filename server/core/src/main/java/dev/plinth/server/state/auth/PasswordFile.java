@@ -1,6 +1,6 @@
 package dev.plinth.server.state.auth;
 
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;

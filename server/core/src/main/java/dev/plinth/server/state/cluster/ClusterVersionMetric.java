@@ -1,8 +1,8 @@
 package dev.plinth.server.state.cluster;
 
-import dev.plinth.server.shared.observe.Gauge;
-import dev.plinth.server.shared.observe.Labeled;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Gauge;
+import dev.plinth.server.observability.Labeled;
+import dev.plinth.server.observability.Metrics;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,6 @@
 package dev.plinth.server.state.cluster;
 
-import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.config.CompatVersion;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 

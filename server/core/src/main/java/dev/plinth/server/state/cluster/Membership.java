@@ -7,7 +7,7 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.raft.ConfChange;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.json.JsonStrings;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.apply.ClusterState;
 import dev.plinth.server.state.result.RefusedException;
 import java.io.IOException;

@@ -1,11 +1,11 @@
 package dev.plinth.server.state.storage;
 
 import dev.plinth.mvcc.KeyValueStore;
-import dev.plinth.server.shared.agent.Agent;
-import dev.plinth.server.shared.observe.Buckets;
-import dev.plinth.server.shared.observe.Gauge;
-import dev.plinth.server.shared.observe.Histogram;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.observability.Buckets;
+import dev.plinth.server.observability.Gauge;
+import dev.plinth.server.observability.Histogram;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.timeline.Track;
 import dev.plinth.walio.io.Clock;
 

@@ -3,7 +3,7 @@ package dev.plinth.server.state.storage;
 import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.RaftDecodeException;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.walio.WalException;
 import java.util.Objects;
 import java.util.stream.Stream;

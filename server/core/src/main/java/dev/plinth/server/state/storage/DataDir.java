@@ -1,7 +1,7 @@
 package dev.plinth.server.state.storage;
 
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.FileStatus;

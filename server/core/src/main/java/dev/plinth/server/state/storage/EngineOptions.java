@@ -4,7 +4,7 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.watch.BuildTurn;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.server.shared.memory.MemoryPlan;
+import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.walio.WalOptions;
 import java.util.function.LongSupplier;
 

@@ -1,6 +1,6 @@
 package dev.plinth.server.state.storage;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package dev.plinth.server.state.storage;
 
-import dev.plinth.server.shared.agent.Agent;
+import dev.plinth.server.agent.Agent;
 import dev.plinth.walio.SegmentFiller;
 import dev.plinth.walio.WriteAheadLog;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package dev.plinth.server.state.storage;
 
-import dev.plinth.server.shared.config.CompatVersion;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.CompatVersion;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberVersion;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package dev.plinth.server.state.storage;
 
 import dev.plinth.mvcc.backend.DamagedKeys;
 import dev.plinth.pagestore.error.DamagedPage;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.Set;

@@ -5,7 +5,7 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Cursor;
 import dev.plinth.pagestore.WriteTransaction;
-import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;

@@ -2,7 +2,7 @@ package dev.plinth.server.state.storage;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.pagestore.error.DatabaseException;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Clock;
 
 /** Defragments the database at start if that frees enough space. */

@@ -4,7 +4,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.raft.Snapshot;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.cluster.Membership;

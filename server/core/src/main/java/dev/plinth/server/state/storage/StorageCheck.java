@@ -1,11 +1,11 @@
 package dev.plinth.server.state.storage;
 
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.lifecycle.StartException;
-import dev.plinth.server.shared.observe.Gauge;
-import dev.plinth.server.shared.observe.Labeled;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Gauge;
+import dev.plinth.server.observability.Labeled;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.walio.check.Finding;
 import dev.plinth.walio.check.Level;
 import dev.plinth.walio.check.StorageInspector;

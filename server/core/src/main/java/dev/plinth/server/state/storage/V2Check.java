@@ -2,7 +2,7 @@ package dev.plinth.server.state.storage;
 
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.EntryType;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.apply.V2Data;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.snap.SnapshotDirectory;

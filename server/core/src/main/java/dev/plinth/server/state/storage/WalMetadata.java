@@ -3,7 +3,7 @@ package dev.plinth.server.state.storage;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.WireFormat;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 

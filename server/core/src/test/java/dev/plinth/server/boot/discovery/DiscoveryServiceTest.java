@@ -15,7 +15,7 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.KeyValue;
-import dev.plinth.server.shared.config.DiscoveryConfig;
+import dev.plinth.server.config.DiscoveryConfig;
 import dev.plinth.server.testing.QuietLog;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;

@@ -3,8 +3,8 @@ package dev.plinth.server.boot.discovery;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.server.shared.config.ListenUrl;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.testing.QuietLog;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;

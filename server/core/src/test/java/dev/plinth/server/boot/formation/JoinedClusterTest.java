@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.plinth.server.boot.WholeMember;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerHttp;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.lifecycle.StartException;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberJson;
 import io.netty.channel.MultiThreadIoEventLoopGroup;

@@ -2,13 +2,13 @@ package dev.plinth.server.boot.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.config.ConfigFile;
-import dev.plinth.server.shared.config.ConfigRules;
-import dev.plinth.server.shared.config.Environment;
-import dev.plinth.server.shared.config.FeatureGates.Gate;
-import dev.plinth.server.shared.config.FlagParser;
-import dev.plinth.server.shared.config.FlagTable;
-import dev.plinth.server.shared.config.FlagValues;
+import dev.plinth.server.config.ConfigFile;
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.Environment;
+import dev.plinth.server.config.FeatureGates.Gate;
+import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.testing.CapturedLog;
 import java.util.List;
 import java.util.Map;

@@ -19,7 +19,7 @@ import dev.plinth.server.harness.KeyspaceSwitch;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.harness.SteadyWriter;
-import dev.plinth.server.shared.sockets.ListeningSocket;
+import dev.plinth.server.sockets.ListeningSocket;
 import dev.plinth.walio.io.SystemClock;
 import io.grpc.CallOptions;
 import io.grpc.Channel;

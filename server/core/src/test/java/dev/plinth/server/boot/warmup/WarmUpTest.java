@@ -2,13 +2,13 @@ package dev.plinth.server.boot.warmup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.config.ConfigRules;
-import dev.plinth.server.shared.config.FlagParser;
-import dev.plinth.server.shared.config.FlagTable;
-import dev.plinth.server.shared.config.ServerConfig;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.walio.io.SystemClock;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

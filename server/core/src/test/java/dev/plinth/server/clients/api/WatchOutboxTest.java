@@ -9,7 +9,7 @@ import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.fair.DeliveryTurn;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.shared.memory.MemoryPlan;
-import dev.plinth.server.shared.memory.MemoryShare;
+import dev.plinth.server.memory.MemoryPlan;
+import dev.plinth.server.memory.MemoryShare;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
 import java.util.List;

@@ -10,7 +10,7 @@ import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.clients.activity.KeptRequest;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.Status;

@@ -2,7 +2,7 @@ package dev.plinth.server.clients.gateway;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.plinth.server.shared.routes.Access;
+import dev.plinth.server.routes.Access;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

@@ -3,7 +3,7 @@ package dev.plinth.server.clients.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.tls.RemoteIdentity;
+import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;

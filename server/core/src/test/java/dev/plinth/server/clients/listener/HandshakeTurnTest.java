@@ -2,7 +2,7 @@ package dev.plinth.server.clients.listener;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.threads.LoopTurns;
+import dev.plinth.server.threads.LoopTurns;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;

@@ -10,7 +10,7 @@ import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.ServerProcess;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.storage.SnapFiles;
 import dev.plinth.walio.LogEntry;
 import dev.plinth.walio.LogState;

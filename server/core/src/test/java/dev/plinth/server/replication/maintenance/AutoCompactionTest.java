@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.Proposal;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;

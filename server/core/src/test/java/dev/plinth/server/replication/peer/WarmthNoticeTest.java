@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.raft.Message;
 import dev.plinth.raft.WireForm;
+import dev.plinth.server.lifecycle.Warmth;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.peer.codec.StreamKind;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
-import dev.plinth.server.shared.lifecycle.Warmth;
-import dev.plinth.server.shared.observe.Metrics;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;

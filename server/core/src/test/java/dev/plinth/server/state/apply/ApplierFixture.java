@@ -7,7 +7,7 @@ import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.pagestore.Database;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.auth.AuthApplier;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Passwords;

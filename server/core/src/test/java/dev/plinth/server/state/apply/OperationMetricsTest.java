@@ -17,7 +17,7 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.pagestore.Database;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.LinuxDisk;
 import java.nio.file.Path;

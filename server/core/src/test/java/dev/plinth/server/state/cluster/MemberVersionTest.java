@@ -1,11 +1,11 @@
 package dev.plinth.server.state.cluster;
 
-import static dev.plinth.server.shared.config.CompatVersion.V3_5;
-import static dev.plinth.server.shared.config.CompatVersion.V3_6;
-import static dev.plinth.server.shared.config.CompatVersion.V3_7;
+import static dev.plinth.server.config.CompatVersion.V3_5;
+import static dev.plinth.server.config.CompatVersion.V3_6;
+import static dev.plinth.server.config.CompatVersion.V3_7;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.config.CompatVersion;
+import dev.plinth.server.config.CompatVersion;
 import org.junit.jupiter.api.Test;
 
 class MemberVersionTest {

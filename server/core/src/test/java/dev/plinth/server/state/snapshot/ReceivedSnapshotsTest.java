@@ -12,7 +12,7 @@ import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.ConfState;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.server.state.cluster.Membership;

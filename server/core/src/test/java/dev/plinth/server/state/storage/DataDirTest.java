@@ -2,7 +2,7 @@ package dev.plinth.server.state.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.io.LinuxDisk;
 import java.io.IOException;

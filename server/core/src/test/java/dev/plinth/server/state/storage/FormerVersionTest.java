@@ -2,8 +2,8 @@ package dev.plinth.server.state.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.config.CompatVersion;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.config.CompatVersion;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.nio.charset.StandardCharsets;

@@ -7,7 +7,7 @@ import dev.plinth.raft.ConfState;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.WireForm;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.walio.io.SystemClock;
 import dev.plinth.walio.io.sim.CallKind;

@@ -1,7 +1,7 @@
 package dev.plinth.server.backup.archive;
 
+import dev.plinth.server.config.PathEncoding;
 import dev.plinth.server.outbound.ProxyVariables;
-import dev.plinth.server.shared.config.PathEncoding;
 import java.io.IOException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package dev.plinth.server.backup.archive;
 
-import dev.plinth.server.shared.config.PathEncoding;
+import dev.plinth.server.config.PathEncoding;
 import java.io.IOException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;

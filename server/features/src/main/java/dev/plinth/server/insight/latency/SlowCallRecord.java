@@ -1,7 +1,7 @@
 package dev.plinth.server.insight.latency;
 
 import dev.plinth.server.insight.latency.Overlaps.Verdict;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.timeline.CallRecord;
 import dev.plinth.server.timeline.Timeline;
 import dev.plinth.walio.io.Clock;

@@ -1,8 +1,8 @@
 package dev.plinth.server.sim.admission;
 
-import dev.plinth.server.shared.threads.CallThreads;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.Timeline;
+import dev.plinth.server.threads.CallThreads;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Executor;

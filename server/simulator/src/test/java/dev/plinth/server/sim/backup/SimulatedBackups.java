@@ -14,7 +14,7 @@ import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.boot.WholeMember;
-import dev.plinth.server.shared.observe.Metrics;
+import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.sim.CommittedLog;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulationOptions;

@@ -7,7 +7,7 @@ import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.server.shared.config.ServerConfig;
+import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.sim.SimulatedDisk;

@@ -3,7 +3,7 @@ package dev.plinth.server.sim.keyspaces;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.keyspaces.replica.Replicas;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.server.state.storage.DamageException;
 import java.io.IOException;

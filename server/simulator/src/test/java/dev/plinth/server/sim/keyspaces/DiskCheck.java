@@ -5,7 +5,7 @@ import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.Replica;
-import dev.plinth.server.shared.memory.DiskShare;
+import dev.plinth.server.memory.DiskShare;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.walio.io.FileStatus;

@@ -1,16 +1,16 @@
 package dev.plinth.server.sim.keyspaces;
 
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.AgentRunner;
+import dev.plinth.server.agent.AgentRunner.Driver;
+import dev.plinth.server.agent.AgentRunner.Work;
+import dev.plinth.server.agent.AgentThread;
 import dev.plinth.server.boot.engine.MemberThreads;
-import dev.plinth.server.shared.agent.Agent;
-import dev.plinth.server.shared.agent.AgentRunner;
-import dev.plinth.server.shared.agent.AgentRunner.Driver;
-import dev.plinth.server.shared.agent.AgentRunner.Work;
-import dev.plinth.server.shared.agent.AgentThread;
-import dev.plinth.server.shared.lifecycle.RunningParts;
-import dev.plinth.server.shared.threads.CallThreads;
+import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.sim.Timeline;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.server.sim.admission.SimulatedTimer;
+import dev.plinth.server.threads.CallThreads;
 import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.PosixException;
 import java.lang.reflect.Proxy;

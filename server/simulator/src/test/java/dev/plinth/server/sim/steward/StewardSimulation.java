@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.plinth.api.etcdserverpb.AlarmMember;
 import dev.plinth.api.etcdserverpb.AlarmRequest;
-import dev.plinth.server.shared.observe.Log;
-import dev.plinth.server.shared.observe.LogLevel;
-import dev.plinth.server.shared.observe.LogSink;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.sim.CommittedLog;
 import dev.plinth.server.sim.History;
 import dev.plinth.server.sim.HistoryCheck;

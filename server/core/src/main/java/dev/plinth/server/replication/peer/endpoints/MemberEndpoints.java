@@ -1,11 +1,11 @@
 package dev.plinth.server.replication.peer.endpoints;
 
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.RequestBody;
-import dev.plinth.server.shared.config.CompatVersion;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.walio.io.Clock;

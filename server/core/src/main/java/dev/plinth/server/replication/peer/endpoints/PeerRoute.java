@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.peer.endpoints;
 
-import dev.plinth.server.shared.routes.Access;
-import dev.plinth.server.shared.routes.Route;
+import dev.plinth.server.routes.Access;
+import dev.plinth.server.routes.Route;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,5 +1,6 @@
 package dev.plinth.server.replication.peer.endpoints;
 
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.peer.MessageGate;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
 import dev.plinth.server.replication.peer.PeerSurroundings;
@@ -8,7 +9,6 @@ import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.replication.peer.http.PeerRequests;
 import dev.plinth.server.replication.peer.http.RequestBody;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.snapshot.SnapshotSink;
 import java.util.EnumMap;

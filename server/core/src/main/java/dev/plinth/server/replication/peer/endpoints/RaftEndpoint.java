@@ -2,6 +2,7 @@ package dev.plinth.server.replication.peer.endpoints;
 
 import dev.plinth.raft.Message;
 import dev.plinth.raft.RaftDecodeException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
 import dev.plinth.server.replication.peer.PeerSurroundings;
 import dev.plinth.server.replication.peer.ReceiveMetrics;
@@ -10,7 +11,6 @@ import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.RequestBody;
 import dev.plinth.server.replication.peer.http.WholeBody;
-import dev.plinth.server.shared.observe.Log;
 import java.util.List;
 
 /** {@code POST /raft}: receives a single message in the body. */

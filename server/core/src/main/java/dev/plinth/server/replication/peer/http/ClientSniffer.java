@@ -2,7 +2,7 @@ package dev.plinth.server.replication.peer.http;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.plinth.server.shared.sockets.ListeningSocket;
+import dev.plinth.server.sockets.ListeningSocket;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;

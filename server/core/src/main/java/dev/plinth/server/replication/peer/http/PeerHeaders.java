@@ -1,6 +1,6 @@
 package dev.plinth.server.replication.peer.http;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import io.netty.handler.codec.http.HttpHeaders;
 import java.util.List;

@@ -1,8 +1,8 @@
 package dev.plinth.server.replication.peer.http;
 
-import dev.plinth.server.shared.sockets.ListeningSocket;
-import dev.plinth.server.shared.threads.FairReads;
-import dev.plinth.server.shared.tls.ServerTls;
+import dev.plinth.server.sockets.ListeningSocket;
+import dev.plinth.server.threads.FairReads;
+import dev.plinth.server.tls.ServerTls;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.ChannelOption;

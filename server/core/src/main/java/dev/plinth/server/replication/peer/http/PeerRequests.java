@@ -1,6 +1,6 @@
 package dev.plinth.server.replication.peer.http;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 
 /** Handles requests on accepted connections. */
 public interface PeerRequests {

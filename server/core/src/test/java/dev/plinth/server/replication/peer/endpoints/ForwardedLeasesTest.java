@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerListener;
 import dev.plinth.server.replication.peer.http.PeerRequests;
 import dev.plinth.server.replication.peer.http.RequestBody;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.testing.FakeMember;

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.peer.http.PeerConnection;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerRequests;
 import dev.plinth.server.replication.peer.http.RequestBody;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
 import io.netty.channel.embedded.EmbeddedChannel;

@@ -3,6 +3,7 @@ package dev.plinth.server.replication.peer.endpoints;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHttp;
@@ -10,7 +11,6 @@ import dev.plinth.server.replication.peer.http.PeerListener;
 import dev.plinth.server.replication.peer.http.PeerRequests;
 import dev.plinth.server.replication.peer.http.PeerTimeouts;
 import dev.plinth.server.replication.peer.http.RequestBody;
-import dev.plinth.server.shared.observe.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.testing.QuietLog;
 import io.netty.channel.EventLoopGroup;

@@ -2,7 +2,7 @@ package dev.plinth.server.replication.peer.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.testing.QuietLog;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.harness.LoopbackPorts;
-import dev.plinth.server.shared.observe.Log;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.testing.QuietLog;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;

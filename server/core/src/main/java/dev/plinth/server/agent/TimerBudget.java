@@ -1,0 +1,49 @@
+package dev.plinth.server.agent;
+
+/**
+ * Limits how often one kind of timer fires in all the stores of a process together. Without it, the
+ * timers of hundreds of stores could take all of the processor, however little their clients ask
+ * for. Within the budget, no timer is delayed. Beyond it, all of them fire less often. Any thread.
+ */
+public final class TimerBudget {
+    private final long periodNanos;
+    private final long costNanos;
+    private final long delayNanosMax;
+
+    /** The timers that are booked have used the budget until this time. Guarded by this. */
+    private long spentUntilNanos;
+
+    /**
+     * @param timersMax how many timers may fire in each period, even at the same moment
+     * @param delayNanosMax no timer waits longer, even if that exceeds the budget
+     */
+    public TimerBudget(int timersMax, long periodNanos, long delayNanosMax, long nowNanos) {
+        this.periodNanos = periodNanos;
+        this.costNanos = periodNanos / timersMax;
+        this.delayNanosMax = delayNanosMax;
+        this.spentUntilNanos = nowNanos - periodNanos;
+    }
+
+    /**
+     * The budget for raft's ticks. Raft counts its timeouts in ticks, so they grow with the delay.
+     * A leader still ticks twice in an election timeout, because a follower may have no delay.
+     *
+     * @param groupsMax how many groups may tick at the full rate
+     */
+    public static TimerBudget ofTicks(
+            int groupsMax, long tickNanos, long electionNanos, long nowNanos) {
+        long delayNanosMax = Math.max(0, electionNanos / 2 - tickNanos);
+        return new TimerBudget(groupsMax, tickNanos, delayNanosMax, nowNanos);
+    }
+
+    /**
+     * Books a timer, and returns how long after that time it may fire.
+     *
+     * @param nanos now, or up to a period later
+     */
+    public synchronized long book(long nanos) {
+        long aheadNanos = Math.clamp(spentUntilNanos - nanos, -periodNanos, delayNanosMax);
+        spentUntilNanos = nanos + aheadNanos + costNanos;
+        return Math.max(0, aheadNanos);
+    }
+}

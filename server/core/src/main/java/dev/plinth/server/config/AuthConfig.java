@@ -1,0 +1,26 @@
+package dev.plinth.server.config;
+
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Passwords and tokens.
+ *
+ * @param tokens the type of tokens and its options, as in {@code --auth-token}
+ * @param tokenNanos how long an unused simple token is valid
+ * @param rootPasswordFile with the password that switches authentication on; null for none
+ */
+public record AuthConfig(
+        String tokens, long tokenNanos, long bcryptCost, @Nullable Path rootPasswordFile) {
+    private static final long DEFAULT_TOKEN_SECONDS = 300;
+
+    static AuthConfig of(FlagValues flags) {
+        long seconds = flags.number("auth-token-ttl");
+        return new AuthConfig(
+                flags.text("auth-token"),
+                TimeUnit.SECONDS.toNanos(seconds == 0 ? DEFAULT_TOKEN_SECONDS : seconds),
+                flags.number("bcrypt-cost"),
+                flags.path("root-password-file"));
+    }
+}

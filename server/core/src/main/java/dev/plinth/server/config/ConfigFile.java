@@ -1,0 +1,460 @@
+package dev.plinth.server.config;
+
+import static java.nio.charset.StandardCharsets.UTF_16BE;
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.Charset;
+import java.nio.charset.CoderResult;
+import java.util.Iterator;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.snakeyaml.engine.v2.api.LoadSettings;
+import org.snakeyaml.engine.v2.api.lowlevel.Compose;
+import org.snakeyaml.engine.v2.exceptions.Mark;
+import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
+import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
+import org.snakeyaml.engine.v2.nodes.MappingNode;
+import org.snakeyaml.engine.v2.nodes.Node;
+import org.snakeyaml.engine.v2.nodes.NodeTuple;
+import org.snakeyaml.engine.v2.nodes.ScalarNode;
+import org.snakeyaml.engine.v2.nodes.SequenceNode;
+
+/**
+ * Reads {@code --config-file}, which is YAML or JSON. Keys are the names of the flags in any case.
+ * As in etcd, unknown keys are ignored (we name them in the log), and the last one of duplicate
+ * keys counts. There are some differences from the command line: etcd's durations are in
+ * nanoseconds, settings for TLS, discovery and sockets are in nested maps, and a few flags are not
+ * available. Unlike etcd, we also accept numbers and booleans in quotes, and unquoted text that
+ * looks like one of them.
+ */
+public final class ConfigFile {
+    /** Not available in a file. */
+    private static final Set<String> COMMAND_LINE_ONLY =
+            Set.of(
+                    "raft-read-timeout",
+                    "raft-write-timeout",
+                    "client-crl-file",
+                    "peer-crl-file",
+                    "config-file",
+                    "take-over",
+                    "version");
+
+    /** These have a special error message. */
+    private static final Set<String> URL_KEYS =
+            Set.of(
+                    "listen-peer-urls",
+                    "listen-client-urls",
+                    "listen-client-http-urls",
+                    "listen-metrics-urls",
+                    "initial-advertise-peer-urls",
+                    "advertise-client-urls");
+
+    private static final Map<String, String> CLIENT_TLS =
+            Map.of(
+                    "cert-file", "cert-file",
+                    "key-file", "key-file",
+                    "client-cert-file", "client-cert-file",
+                    "client-key-file", "client-key-file",
+                    "client-cert-auth", "client-cert-auth",
+                    "trusted-ca-file", "trusted-ca-file",
+                    "auto-tls", "auto-tls",
+                    "allowed-hostname", "client-cert-allowed-hostname");
+
+    private static final Map<String, String> PEER_TLS =
+            Map.of(
+                    "cert-file", "peer-cert-file",
+                    "key-file", "peer-key-file",
+                    "client-cert-file", "peer-client-cert-file",
+                    "client-key-file", "peer-client-key-file",
+                    "client-cert-auth", "peer-client-cert-auth",
+                    "trusted-ca-file", "peer-trusted-ca-file",
+                    "auto-tls", "peer-auto-tls",
+                    "allowed-cn", "peer-cert-allowed-cn",
+                    "allowed-hostname", "peer-cert-allowed-hostname",
+                    "skip-client-san-verification", "peer-skip-client-san-verification");
+
+    private static final Map<String, String> DISCOVERY =
+            Map.of(
+                    "endpoints", "discovery-endpoints",
+                    "dial-timeout", "discovery-dial-timeout",
+                    "request-timeout", "discovery-request-timeout",
+                    "keepalive-time", "discovery-keepalive-time",
+                    "keepalive-timeout", "discovery-keepalive-timeout");
+
+    private static final String DISCOVERY_CLIENT = "discovery-config.client";
+
+    private static final Map<String, Map<String, String>> SECTIONS =
+            Map.of(
+                    "client-transport-security",
+                    CLIENT_TLS,
+                    "peer-transport-security",
+                    PEER_TLS,
+                    "socket-options",
+                    Map.of(
+                            "reuse-port",
+                            "socket-reuse-port",
+                            "reuse-address",
+                            "socket-reuse-address"),
+                    "discovery-config",
+                    Map.of("token", "discovery-token"));
+
+    private static final String NOT_YAML = "error converting YAML to JSON: yaml: ";
+    private static final String DOES_NOT_FIT = "error unmarshaling JSON: ";
+
+    private final FlagValues values;
+
+    private ConfigFile(FlagValues values) {
+        this.values = values;
+    }
+
+    /**
+     * Reads the flags from a file, which must be UTF-8, or UTF-16 with a byte order mark.
+     *
+     * @throws ConfigException if it is not YAML, or a value is invalid for its flag
+     */
+    public static FlagValues read(byte[] file, FlagTable table) throws ConfigException {
+        if (beginsWith(file, 0xEF, 0xBB, 0xBF)) {
+            return read(decode(file, 3, UTF_8), table);
+        }
+        if (beginsWith(file, 0xFF, 0xFE)) {
+            return read(decode(file, 2, UTF_16LE), table);
+        }
+        if (beginsWith(file, 0xFE, 0xFF)) {
+            return read(decode(file, 2, UTF_16BE), table);
+        }
+        return read(decode(file, 0, UTF_8), table);
+    }
+
+    private static boolean beginsWith(byte[] file, int... mark) {
+        for (int i = 0; i < mark.length; i++) {
+            if (i >= file.length || (file[i] & 0xFF) != mark[i]) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private static String decode(byte[] file, int from, Charset charset) throws ConfigException {
+        ByteBuffer bytes = ByteBuffer.wrap(file, from, file.length - from);
+        CharBuffer text = CharBuffer.allocate(file.length);
+        CoderResult result = charset.newDecoder().decode(bytes, text, true);
+        text.flip();
+        if (result.isError()) {
+            throw new ConfigException(
+                    NOT_YAML
+                            + String.format(
+                                    Locale.ROOT,
+                                    "line %d: a character is not valid %s; save the file as UTF-8",
+                                    1 + text.chars().filter(c -> c == '\n').count(),
+                                    charset.name()));
+        }
+        return text.toString();
+    }
+
+    /**
+     * Reads the flags from text.
+     *
+     * @throws ConfigException if the text is not YAML, or a value is invalid for its flag
+     */
+    public static FlagValues read(String text, FlagTable table) throws ConfigException {
+        FlagValues values = FlagValues.ofFile(table);
+        Node root = parse(text);
+        if (root != null && !isNull(root)) {
+            if (!(root instanceof MappingNode map)) {
+                throw new ConfigException(
+                        DOES_NOT_FIT
+                                + String.format(
+                                        Locale.ROOT,
+                                        "line %d: expected lines like \"key: value\", with a space"
+                                                + " after the colon",
+                                        line(root)));
+            }
+            new ConfigFile(values).readMap(map);
+        }
+        return values;
+    }
+
+    /** The first document; null if there is none. */
+    private static @Nullable Node parse(String text) throws ConfigException {
+        try {
+            LoadSettings settings = LoadSettings.builder().setSchema(new YamlValues()).build();
+            Iterator<Node> documents = new Compose(settings).composeAllFromString(text).iterator();
+            return documents.hasNext() ? documents.next() : null;
+        } catch (MarkedYamlEngineException e) {
+            Optional<Mark> place = e.getProblemMark();
+            throw new ConfigException(
+                    NOT_YAML
+                            + place.map(mark -> "line " + (mark.getLine() + 1) + ": ").orElse("")
+                            // A password that starts with * is taken for an alias.
+                            + String.valueOf(e.getProblem())
+                                    .replaceFirst(
+                                            "(?s)(?<=undefined alias) .*",
+                                            "; put a value that starts with * in quotes"));
+        } catch (YamlEngineException e) {
+            throw new ConfigException(NOT_YAML + e.getMessage());
+        }
+    }
+
+    private static boolean isNull(Node node) {
+        return node instanceof ScalarNode scalar && YamlValues.of(scalar) == null;
+    }
+
+    private static int line(Node node) {
+        return node.getStartMark().map(mark -> mark.getLine() + 1).orElse(0);
+    }
+
+    /**
+     * The entries with a value, by lower-case key. If several keys only differ in case, the
+     * lower-case one counts, because it is the last in the order of the keys, in which Go's JSON
+     * decoder reads them.
+     */
+    private static Map<String, Node> entries(MappingNode map) {
+        Map<String, Node> byKey = new TreeMap<>();
+        collect(map, byKey);
+        Map<String, Node> entries = new TreeMap<>();
+        byKey.forEach((key, value) -> {
+            if (!isNull(value)) {
+                entries.put(key.toLowerCase(Locale.ROOT), value);
+            }
+        });
+        return entries;
+    }
+
+    /**
+     * The key {@code <<} stands for the entries of one or several other maps. Of these, the first
+     * one with an entry counts.
+     */
+    private static void collect(MappingNode map, Map<String, Node> byKey) {
+        for (NodeTuple entry : map.getValue()) {
+            if (!(entry.getKeyNode() instanceof ScalarNode key)) {
+                continue;
+            }
+            Node value = entry.getValueNode();
+            if (!key.getValue().equals("<<")) {
+                byKey.put(key.getValue(), value);
+            } else if (value instanceof SequenceNode maps && !value.isRecursive()) {
+                maps.getValue().reversed().forEach(each -> merge(each, byKey));
+            } else {
+                merge(value, byKey);
+            }
+        }
+    }
+
+    private static void merge(Node node, Map<String, Node> byKey) {
+        if (node instanceof MappingNode map && !map.isRecursive()) {
+            collect(map, byKey);
+        }
+    }
+
+    private void readMap(MappingNode map) throws ConfigException {
+        Map<String, Node> entries = entries(map);
+        for (Map.Entry<String, Node> entry : entries.entrySet()) {
+            String key = entry.getKey();
+            Node value = entry.getValue();
+            Map<String, String> section = SECTIONS.get(key);
+            if (section != null) {
+                readSection(key, value, section);
+                continue;
+            }
+            GoFlag flag = values.table().find(key);
+            if (flag == null || flag.standing() instanceof GoFlag.Standing.Ignored) {
+                ignore(key, value, key);
+            } else if (COMMAND_LINE_ONLY.contains(key)) {
+                values.note(key, line(value), "is ignored: it only works as a flag or variable");
+            } else if (flag.standing() instanceof GoFlag.Standing.Alias(String current)
+                    && entries.containsKey(current)) {
+                values.note(key, line(value), "is ignored, because " + current + " is set");
+            } else {
+                set(key, key, value);
+                if (!place(key).equals(key)) {
+                    values.note(key, line(value), "is used, but etcd only reads " + place(key));
+                }
+            }
+        }
+    }
+
+    private void readSection(String section, Node value, Map<String, String> flagsByKey)
+            throws ConfigException {
+        for (Map.Entry<String, Node> entry : entriesOf(section, value).entrySet()) {
+            String key = section + "." + entry.getKey();
+            String flag = flagsByKey.get(entry.getKey());
+            if (flag != null) {
+                set(key, flag, entry.getValue());
+            } else if (key.equals(DISCOVERY_CLIENT)) {
+                readSection(key, entry.getValue(), DISCOVERY);
+            } else {
+                ignore(key, entry.getValue(), entry.getKey());
+            }
+        }
+    }
+
+    /** Notes an unknown key, and the right one if its last part looks like a flag. */
+    private void ignore(String key, Node value, String lastPart) {
+        String name = lastPart.replace('_', '-').replaceFirst("^-+", "");
+        GoFlag flag = values.table().find(name);
+        boolean isKey =
+                flag != null
+                        && flag.group() != GoFlag.Group.HIDDEN
+                        && !COMMAND_LINE_ONLY.contains(name);
+        values.note(
+                key,
+                line(value),
+                isKey ? "is ignored; did you mean " + place(name) + "?" : "is unknown and ignored");
+    }
+
+    /** The key of a flag in etcd's file, with its section if it has one. */
+    private static String place(String flag) {
+        Map<String, Map<String, String>> sections = new TreeMap<>(SECTIONS);
+        sections.put(DISCOVERY_CLIENT, DISCOVERY);
+        for (Map.Entry<String, Map<String, String>> section : sections.entrySet()) {
+            for (Map.Entry<String, String> key : section.getValue().entrySet()) {
+                if (key.getValue().equals(flag)) {
+                    return section.getKey() + "." + key.getKey();
+                }
+            }
+        }
+        return flag;
+    }
+
+    private static Map<String, Node> entriesOf(String key, Node value) throws ConfigException {
+        if (value instanceof MappingNode map) {
+            return entries(map);
+        }
+        throw new ConfigException(
+                DOES_NOT_FIT
+                        + String.format(
+                                Locale.ROOT,
+                                "%s (line %d): needs indented lines like \"key: value\"",
+                                key,
+                                line(value)));
+    }
+
+    private void set(String key, String name, Node value) throws ConfigException {
+        GoFlag flag = Objects.requireNonNull(values.table().find(name));
+        try {
+            String text = flag.isOwnDuration() ? ownDuration(flag, value) : text(flag, value);
+            // As in etcd, an empty text leaves a choice at its default.
+            if (!text.isEmpty() || !(flag.type() instanceof FlagSyntax.Choice)) {
+                values.set(flag, text);
+            }
+        } catch (IllegalArgumentException e) {
+            throw new ConfigException(
+                    URL_KEYS.contains(name)
+                            ? String.format(
+                                    Locale.ROOT,
+                                    "unexpected error setting up %s: %s (line %d)",
+                                    key,
+                                    e.getMessage(),
+                                    line(value))
+                            : DOES_NOT_FIT
+                                    + String.format(
+                                            Locale.ROOT,
+                                            "%s (line %d): %s; accepted: %s",
+                                            key,
+                                            line(value),
+                                            e.getMessage(),
+                                            accepted(flag)
+                                                    + (isAutoExtra(flag) ? ", or auto" : "")));
+        }
+    }
+
+    private static boolean isAutoExtra(GoFlag flag) {
+        return flag.takesAuto() && !(flag.type() instanceof FlagSyntax.Choice);
+    }
+
+    /**
+     * Our own durations have a unit, as on the command line. Files for earlier releases have
+     * nanoseconds, so a number still works, unless it is so small that it must mean another unit.
+     */
+    private String ownDuration(GoFlag flag, Node node) {
+        if (!(node instanceof ScalarNode scalar)) {
+            throw new IllegalArgumentException("not a single value");
+        }
+        Object value = YamlValues.of(scalar);
+        if (value == null || YamlValues.asWhole(value).isEmpty()) {
+            return GoDuration.format(
+                    GoDuration.parseNanos(GoDuration.withoutSpaces(scalar.getValue())));
+        }
+        String text = text(flag, node);
+        long nanos = GoDuration.parseNanos(text);
+        boolean isLong = GoDuration.parseNanos(flag.defaultText()) >= TimeUnit.HOURS.toNanos(1);
+        if (nanos > 0 && nanos < (isLong ? TimeUnit.SECONDS : TimeUnit.MILLISECONDS).toNanos(1)) {
+            throw new IllegalArgumentException(
+                    "missing unit in duration \"" + scalar.getValue() + "\"");
+        }
+        if (nanos != 0) {
+            values.note(flag.name(), line(node), "has no unit, and is read as " + text);
+        }
+        return text;
+    }
+
+    private static String text(GoFlag flag, Node node) {
+        if (node.isRecursive()) {
+            throw new IllegalArgumentException("contains itself");
+        }
+        // A list stands for its items with commas between them. No flag takes several durations.
+        if (node instanceof SequenceNode list && !(flag.type() instanceof FlagSyntax.Time)) {
+            return list.getValue().stream()
+                    .map(item -> text(flag, item))
+                    .collect(Collectors.joining(","));
+        }
+        if (!(node instanceof ScalarNode scalar)) {
+            throw new IllegalArgumentException("not a single value");
+        }
+        Object value = YamlValues.of(scalar);
+        if (value == null) {
+            return "";
+        }
+        return switch (flag.type()) {
+            case FlagSyntax.Time() ->
+                    GoDuration.format(
+                            YamlValues.asWhole(value)
+                                    .filter(nanos -> nanos.bitLength() < Long.SIZE)
+                                    .orElseThrow(() -> refused(scalar))
+                                    .longValue());
+            case FlagSyntax.Whole(var _, var _) ->
+                    value instanceof String quoted
+                            ? quoted
+                            : YamlValues.asWhole(value)
+                                    .orElseThrow(() -> refused(scalar))
+                                    .toString();
+            case FlagSyntax.Bool() -> value.toString();
+            // etcd rejects a number or boolean here. We use it as it was written.
+            default -> scalar.getValue();
+        };
+    }
+
+    private static IllegalArgumentException refused(ScalarNode scalar) {
+        return new IllegalArgumentException("\"" + scalar.getValue() + "\" does not fit");
+    }
+
+    private static String accepted(GoFlag flag) {
+        return switch (flag.type()) {
+            case FlagSyntax.Bool() -> "true or false, also yes, no, on, off";
+            case FlagSyntax.Whole(var min, var max) ->
+                    String.format(
+                            Locale.ROOT,
+                            "a whole number from %d to %d, as 8000000000, 8_000_000_000 or 8e9",
+                            min,
+                            max);
+            case FlagSyntax.Time() ->
+                    flag.isOwnDuration()
+                            ? "a number with the unit ms, s, m or h, such as 72h or 1m30s"
+                            : "nanoseconds as a number, 5000000000 or 5e9 for 5s";
+            case FlagSyntax.Choice(var words) -> String.join(", ", words);
+            case FlagSyntax.Urls() -> "URLs separated by commas";
+            case FlagSyntax.Gates() -> "Name=true,Name=false";
+            case FlagSyntax.Text(), FlagSyntax.Words() -> "a text";
+        };
+    }
+}

@@ -1,0 +1,65 @@
+package dev.plinth.server.config;
+
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How a member without a log finds the others, if not by {@code --initial-cluster}. Each component
+ * has the value of a {@code --discovery-} flag.
+ *
+ * @param v2Proxy the value of {@code --proxy}
+ * @param v2Url the value of {@code --discovery}
+ */
+public record DiscoveryConfig(
+        String srvDomain,
+        String srvName,
+        List<String> endpoints,
+        Login login,
+        long dialNanos,
+        long pingIntervalNanos,
+        long pingTimeoutNanos,
+        boolean isPlain,
+        boolean skipsVerification,
+        @Nullable Path certificate,
+        @Nullable Path key,
+        @Nullable Path authorities,
+        String v2Proxy,
+        String v2Url) {
+    /**
+     * What the calls to the discovery service need.
+     *
+     * @param token names the cluster
+     * @param user empty if the service needs no login
+     */
+    public record Login(String token, long requestNanos, String user, String password) {}
+
+    static DiscoveryConfig of(FlagValues flags) {
+        String user = flags.text("discovery-user");
+        String password = flags.text("discovery-password");
+        int colon = user.indexOf(':');
+        if (colon >= 0 && password.isEmpty()) {
+            password = user.substring(colon + 1);
+            user = user.substring(0, colon);
+        }
+        return new DiscoveryConfig(
+                flags.text("discovery-srv"),
+                flags.text("discovery-srv-name"),
+                flags.words("discovery-endpoints"),
+                new Login(
+                        flags.text("discovery-token"),
+                        flags.nanos("discovery-request-timeout"),
+                        user,
+                        password),
+                flags.nanos("discovery-dial-timeout"),
+                flags.nanos("discovery-keepalive-time"),
+                flags.nanos("discovery-keepalive-timeout"),
+                flags.bool("discovery-insecure-transport"),
+                flags.bool("discovery-insecure-skip-tls-verify"),
+                flags.path("discovery-cert"),
+                flags.path("discovery-key"),
+                flags.path("discovery-cacert"),
+                flags.text("proxy"),
+                flags.text("discovery"));
+    }
+}

@@ -1,0 +1,115 @@
+package dev.plinth.server.config;
+
+import dev.plinth.server.secrets.Secrets;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * Sets flags from {@code ETCD_} environment variables. If a setting is given both as a flag and as
+ * a variable, the start fails. An empty variable counts as not set.
+ */
+public final class Environment {
+    private static final String PREFIX = "ETCD_";
+
+    /**
+     * etcd's variables that set no flag. The caller reads ETCD_CONFIG_FILE; we do not need the
+     * others.
+     */
+    private static final Set<String> OTHERS =
+            Set.of("ETCD_UNSUPPORTED_ARCH", "ETCD_VERIFY", "ETCD_VERSION", "ETCD_CONFIG_FILE");
+
+    /** A line for the log, which is not available yet. */
+    public record Note(boolean isWarning, String message, List<String> fields) {}
+
+    private Environment() {}
+
+    /**
+     * Sets flags from the variables.
+     *
+     * @return lines for the log
+     * @throws ConfigException if a variable is invalid, or its flag is given too
+     */
+    public static List<Note> apply(Map<String, String> variables, FlagValues values)
+            throws ConfigException {
+        List<Note> notes = new ArrayList<>();
+        Set<String> byFlag = Set.copyOf(values.givenNames());
+        Set<String> underOldName = new HashSet<>();
+        Map<String, GoFlag> flagsByVariable = new TreeMap<>();
+        for (GoFlag flag : values.table().all()) {
+            flagsByVariable.put(flag.variable(), flag);
+            if (flag.standing() instanceof GoFlag.Standing.Alias(String current)
+                    && values.formerNames().contains(flag.name())) {
+                underOldName.add(current);
+            }
+        }
+        if (!variables.getOrDefault("ETCD_VERSION", "").isEmpty()) {
+            notes.add(
+                    new Note(
+                            true,
+                            "cannot set special environment variable",
+                            List.of(
+                                    "key",
+                                    "ETCD_VERSION",
+                                    "value",
+                                    variables.get("ETCD_VERSION"))));
+        }
+        for (Map.Entry<String, String> variable : new TreeMap<>(variables).entrySet()) {
+            String key = variable.getKey();
+            String value = variable.getValue();
+            if (!key.startsWith(PREFIX) || OTHERS.contains(key) || value.isEmpty()) {
+                continue;
+            }
+            GoFlag flag = flagsByVariable.get(key);
+            if (flag == null) {
+                // It may be anything, such as the ETCD_ROOT_PASSWORD of a container image.
+                notes.add(
+                        new Note(
+                                true,
+                                "unrecognized environment variable",
+                                List.of("environment-variable", key + "=" + Secrets.HIDDEN)));
+                continue;
+            }
+            if (underOldName.contains(flag.name())) {
+                // etcd 3.5 starts, because it does not know the variable.
+                notes.add(
+                        new Note(
+                                true,
+                                "environment variable is shadowed by a flag's former spelling",
+                                List.of("variable-name", key)));
+                continue;
+            }
+            if (byFlag.contains(flag.name())) {
+                throw new ConfigException(
+                        "conflicting environment variable is shadowed by corresponding command-line"
+                                + " flag (either unset environment variable or disable flag))"
+                                + ": "
+                                + key);
+            }
+            set(values, flag, value);
+            notes.add(
+                    new Note(
+                            false,
+                            "recognized and used environment variable",
+                            List.of(
+                                    "variable-name",
+                                    key,
+                                    "variable-value",
+                                    Secrets.inValue(flag.name(), value))));
+        }
+        return notes;
+    }
+
+    private static void set(FlagValues values, GoFlag flag, String value) throws ConfigException {
+        try {
+            values.set(flag, value);
+        } catch (IllegalArgumentException e) {
+            throw new ConfigException(
+                    "invalid value %s for %s: %s"
+                            .formatted(FlagParser.quoted(value), flag.variable(), e.getMessage()));
+        }
+    }
+}

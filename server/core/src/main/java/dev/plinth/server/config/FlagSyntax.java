@@ -1,0 +1,147 @@
+package dev.plinth.server.config;
+
+import dev.plinth.server.json.JsonStrings;
+import java.math.BigInteger;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * How to check the value of a flag. The messages of the exceptions are those of Go's flag package
+ * and of etcd, because operators' scripts may depend on them.
+ */
+public sealed interface FlagSyntax {
+    /**
+     * Checks a value.
+     *
+     * @return the value in canonical form
+     * @throws IllegalArgumentException with the reason
+     */
+    String check(String text);
+
+    record Text() implements FlagSyntax {
+        @Override
+        public String check(String text) {
+            return text;
+        }
+    }
+
+    /** A boolean. On the command line, its value can only follow after {@code =}. */
+    record Bool() implements FlagSyntax {
+        private static final Set<String> TRUE = Set.of("1", "t", "T", "TRUE", "true", "True");
+        private static final Set<String> FALSE = Set.of("0", "f", "F", "FALSE", "false", "False");
+
+        @Override
+        public String check(String text) {
+            if (TRUE.contains(text)) {
+                return "true";
+            }
+            if (FALSE.contains(text)) {
+                return "false";
+            }
+            throw new IllegalArgumentException("parse error");
+        }
+    }
+
+    /**
+     * An integer within limits, in decimal or with the prefix {@code 0x}, {@code 0o} or {@code 0b}.
+     */
+    record Whole(BigInteger min, BigInteger max) implements FlagSyntax {
+        static final Whole INT64 = signed(64);
+        public static final Whole UINT64 = unsigned(64);
+        static final Whole UINT32 = unsigned(32);
+
+        static Whole signed(int bits) {
+            BigInteger limit = BigInteger.ONE.shiftLeft(bits - 1);
+            return new Whole(limit.negate(), limit.subtract(BigInteger.ONE));
+        }
+
+        static Whole unsigned(int bits) {
+            return new Whole(
+                    BigInteger.ZERO, BigInteger.ONE.shiftLeft(bits).subtract(BigInteger.ONE));
+        }
+
+        @Override
+        public String check(String text) {
+            boolean isSigned = text.startsWith("-") || text.startsWith("+");
+            BigInteger value = min.signum() == 0 && isSigned ? null : GoInteger.parse(text);
+            if (value == null) {
+                throw refusal(text, "parse error");
+            }
+            if (value.compareTo(min) < 0 || value.compareTo(max) > 0) {
+                throw refusal(text, "value out of range");
+            }
+            return value.toString();
+        }
+
+        /** etcd reads numbers of 32 bits by other code, which words its errors differently. */
+        private IllegalArgumentException refusal(String text, String reason) {
+            return new IllegalArgumentException(
+                    equals(UINT32)
+                            ? "strconv.ParseUint: parsing "
+                                    + JsonStrings.quote(text)
+                                    + ": "
+                                    + reason.replace("parse error", "invalid syntax")
+                            : reason);
+        }
+    }
+
+    /** A duration with units. */
+    record Time() implements FlagSyntax {
+        @Override
+        public String check(String text) {
+            try {
+                return GoDuration.format(GoDuration.parseNanos(text));
+            } catch (IllegalArgumentException _) {
+                throw new IllegalArgumentException("parse error");
+            }
+        }
+    }
+
+    /** One of several fixed words. */
+    record Choice(List<String> words) implements FlagSyntax {
+        @Override
+        public String check(String text) {
+            if (!words.contains(text)) {
+                throw new IllegalArgumentException("invalid value");
+            }
+            return text;
+        }
+    }
+
+    /**
+     * URLs separated by commas, or nothing for the default. {@link ListenUrl#parseList} sorts them,
+     * like etcd.
+     */
+    record Urls() implements FlagSyntax {
+        @Override
+        public String check(String text) {
+            if (text.isEmpty()) {
+                return text;
+            }
+            return ListenUrl.parseList(text).stream()
+                    .map(ListenUrl::text)
+                    .collect(Collectors.joining(","));
+        }
+    }
+
+    /**
+     * Words separated by commas. Any text is accepted, like for {@link Text}; {@link
+     * FlagValues#words} splits it.
+     */
+    record Words() implements FlagSyntax {
+        @Override
+        public String check(String text) {
+            return text;
+        }
+    }
+
+    /** Feature gates, {@code Name=true,…}. */
+    record Gates() implements FlagSyntax {
+        @Override
+        public String check(String text) {
+            FeatureGates.parse(text);
+            return text;
+        }
+    }
+}

@@ -1,0 +1,208 @@
+package dev.plinth.server.config;
+
+import java.math.BigInteger;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The values of all flags, and which of them were given. {@link FlagParser}, {@link Environment}
+ * and the config file set them; {@link ConfigRules} reads them, at each start. A look-up fails if
+ * the name is not that of a flag. Not thread-safe.
+ */
+public final class FlagValues {
+    /**
+     * A key of the config file that does not do what its author may think.
+     *
+     * @param problem the rest of a sentence that begins with the key
+     */
+    public record KeyNote(String key, int line, String problem) {}
+
+    private final FlagTable table;
+    private final List<KeyNote> keyNotes = new ArrayList<>();
+    private final boolean isFromFile;
+    private final Map<String, String> given = new LinkedHashMap<>();
+    private final Map<String, String> gates = new LinkedHashMap<>();
+    private final Set<String> formerNames = new LinkedHashSet<>();
+    private final Set<String> ignoredNames = new LinkedHashSet<>();
+
+    public FlagValues(FlagTable table) {
+        this(table, false);
+    }
+
+    private FlagValues(FlagTable table, boolean isFromFile) {
+        this.table = table;
+        this.isFromFile = isFromFile;
+    }
+
+    /** Creates values with all flags at their defaults, to be set from a file. */
+    static FlagValues ofFile(FlagTable table) {
+        return new FlagValues(table, true);
+    }
+
+    /** Whether the values come from a file. Some rules only apply to the command line. */
+    boolean isFromFile() {
+        return isFromFile;
+    }
+
+    public FlagTable table() {
+        return table;
+    }
+
+    /**
+     * Sets a flag. An old name sets the current flag.
+     *
+     * @throws IllegalArgumentException with the reason if the value is invalid
+     */
+    void set(GoFlag flag, String text) {
+        GoFlag meant =
+                flag.standing() instanceof GoFlag.Standing.Alias(String current)
+                        ? flag(current)
+                        : flag;
+        boolean isAuto = meant.takesAuto() && text.equals(GoFlag.AUTO);
+        String typed = flag.isOwnDuration() ? GoDuration.withoutSpaces(text) : text;
+        String value = isAuto ? text : flag.type().check(typed);
+        switch (flag.standing()) {
+            case GoFlag.Standing.Ignored() -> ignoredNames.add(flag.name());
+            case GoFlag.Standing.Alias(String current) -> {
+                formerNames.add(flag.name());
+                given.put(current, value);
+            }
+            case GoFlag.Standing.GateAlias(String gate) -> {
+                formerNames.add(flag.name());
+                gates.put(gate, value);
+            }
+            // A limit that a second one replaced without a word would be missed only in a flood.
+            case GoFlag.Standing.Active() when flag.name().equals("client-limits") ->
+                    given.merge(flag.name(), value, (first, next) -> first + ";" + next);
+            case GoFlag.Standing.Active() -> given.put(flag.name(), value);
+            case GoFlag.Standing.Inert(String _) -> given.put(flag.name(), value);
+        }
+    }
+
+    /**
+     * Whether the flag was given in any way. A setting must not depend on this, because typing a
+     * flag's default equals leaving it out: give such a flag the default {@code auto}.
+     */
+    public boolean isGiven(String name) {
+        return given.containsKey(flag(name).name());
+    }
+
+    /** Whether the flag has its default value, typed or not. */
+    public boolean isDefault(String name) {
+        return text(name).equals(flag(name).defaultText());
+    }
+
+    /** Whether the flag was given with a value that is not empty. */
+    boolean hasValue(String name) {
+        return isGiven(name) && !"".equals(given.get(name));
+    }
+
+    void note(String key, int line, String problem) {
+        keyNotes.add(new KeyNote(key, line, problem));
+    }
+
+    /** The keys of the config file that deserve a warning. */
+    public List<KeyNote> keyNotes() {
+        return keyNotes;
+    }
+
+    public Set<String> formerNames() {
+        return formerNames;
+    }
+
+    public Set<String> ignoredNames() {
+        return ignoredNames;
+    }
+
+    /** All flags that were given, by their current names. */
+    public Set<String> givenNames() {
+        return given.keySet();
+    }
+
+    private GoFlag flag(String name) {
+        GoFlag flag = table.find(name);
+        if (flag == null) {
+            throw new IllegalArgumentException("no flag " + name);
+        }
+        return flag;
+    }
+
+    /** Whether the flag leaves the choice to the member. */
+    public boolean isAuto(String name) {
+        return text(name).equals(GoFlag.AUTO);
+    }
+
+    public String text(String name) {
+        GoFlag flag = flag(name);
+        String value = given.getOrDefault(name, flag.defaultText());
+        boolean isDefault = value.isEmpty() && flag.type() instanceof FlagSyntax.Urls;
+        return isDefault ? flag.defaultText() : value;
+    }
+
+    public boolean bool(String name) {
+        return text(name).equals("true");
+    }
+
+    /** The value of a numeric flag, limited to the highest long. */
+    public long number(String name) {
+        BigInteger value = new BigInteger(text(name));
+        return value.bitLength() > 63 ? Long.MAX_VALUE : value.longValue();
+    }
+
+    /** The value of a numeric flag, or the given number for {@code auto}. */
+    long numberOr(String name, long automatic) {
+        return isAuto(name) ? automatic : number(name);
+    }
+
+    /** The file that a flag names; null if the flag is empty. */
+    public @Nullable Path path(String name) {
+        return text(name).isEmpty() ? null : Path.of(text(name));
+    }
+
+    public long nanos(String name) {
+        return GoDuration.parseNanos(text(name));
+    }
+
+    /** The URLs in a flag, sorted; empty if the flag is. */
+    public List<ListenUrl> urls(String name) {
+        String text = text(name);
+        return text.isEmpty() ? List.of() : ListenUrl.parseList(text);
+    }
+
+    /** The comma-separated words in a flag; empty if the flag is. */
+    public List<String> words(String name) {
+        String text = text(name);
+        return text.isEmpty() ? List.of() : List.of(text.split(",", -1));
+    }
+
+    public boolean asksToTakeOver() {
+        return bool("take-over");
+    }
+
+    public boolean asksForVersion() {
+        return bool("version");
+    }
+
+    /** The file that replaces all flags and variables; empty if there is none. */
+    public String configFile(Map<String, String> environment) {
+        String file = text("config-file");
+        return file.isEmpty() ? environment.getOrDefault("ETCD_CONFIG_FILE", "") : file;
+    }
+
+    /** The feature gates, including those set by old flags. */
+    public FeatureGates featureGates() {
+        List<String> parts = new ArrayList<>();
+        gates.forEach((gate, value) -> parts.add(gate + "=" + value));
+        String said = text("feature-gates");
+        if (!said.isEmpty()) {
+            parts.add(said);
+        }
+        return FeatureGates.parse(String.join(",", parts));
+    }
+}

@@ -1,0 +1,97 @@
+package dev.plinth.server.config;
+
+/**
+ * A flag in the syntax of Go's flag package, which the server and {@code dump-logs} use.
+ *
+ * @param name without dashes
+ * @param type how to check its value
+ * @param help one sentence
+ * @param standing what the flag does
+ */
+public record GoFlag(
+        String name,
+        FlagSyntax type,
+        String defaultText,
+        Group group,
+        String help,
+        Standing standing) {
+
+    /** The default of a flag whose value depends on the machine, the data or other flags. */
+    public static final String AUTO = "auto";
+
+    /** Creates an ordinary flag for a program whose help text has no groups. */
+    public GoFlag(String name, FlagSyntax type, String defaultText, String help) {
+        this(name, type, defaultText, Group.OTHER, help, new Standing.Active());
+    }
+
+    /** The groups in the help text, in this order. */
+    public enum Group {
+        MEMBER("Member"),
+        CLUSTERING("Clustering"),
+        SECURITY("Security"),
+        AUTH("Auth"),
+        MONITORING("Profiling, monitoring, logging and tracing"),
+        MAINTENANCE("Maintenance"),
+        UNSAFE("Unsafe"),
+        OTHER("Other"),
+        PLINTH("Plinth's own"),
+        HIDDEN("");
+
+        private final String heading;
+
+        Group(String heading) {
+            this.heading = heading;
+        }
+
+        String heading() {
+            return heading;
+        }
+    }
+
+    /** What a flag does. */
+    public sealed interface Standing {
+        record Active() implements Standing {}
+
+        /**
+         * The flag is accepted but has no effect. The log says what happens instead.
+         *
+         * @param instead the rest of the sentence
+         */
+        record Inert(String instead) implements Standing {}
+
+        /** A very old flag that etcd ignores, whatever its value. The log says so. */
+        record Ignored() implements Standing {}
+
+        /**
+         * An old name of another flag, which is accepted with a warning.
+         *
+         * @param current the new name
+         */
+        record Alias(String current) implements Standing {}
+
+        /**
+         * An old flag for what is now a feature gate, which is accepted with a warning.
+         *
+         * @param gate the gate that it controls
+         */
+        record GateAlias(String gate) implements Standing {}
+    }
+
+    public String variable() {
+        return "ETCD_" + name.toUpperCase(java.util.Locale.ROOT).replace('-', '_');
+    }
+
+    /** Whether the flag also takes {@link #AUTO}, whatever its type. */
+    public boolean takesAuto() {
+        return defaultText.equals(AUTO);
+    }
+
+    boolean isBool() {
+        return type instanceof FlagSyntax.Bool;
+    }
+
+    /** Whether this is a duration that etcd does not have. */
+    boolean isOwnDuration() {
+        return group == Group.PLINTH && type instanceof FlagSyntax.Time;
+    }
+}

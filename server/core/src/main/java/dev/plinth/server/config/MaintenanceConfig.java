@@ -1,0 +1,46 @@
+package dev.plinth.server.config;
+
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The periodic tasks.
+ *
+ * @param mode {@code --auto-compaction-mode}, as it was given
+ * @param retention {@code --auto-compaction-retention}, as it was given
+ * @param keptNanos automatic compaction keeps the history of this time; not positive for no limit
+ * @param keptRevisions it keeps this many revisions; not positive for no limit
+ * @param corruptCheckNanos time between comparisons of the members' keys; 0 for none
+ * @param compactHashCheckNanos time between comparisons of the hashes from compactions
+ * @param downgradeCheckNanos time between checks whether a downgrade is complete
+ */
+public record MaintenanceConfig(
+        String mode,
+        String retention,
+        long keptNanos,
+        long keptRevisions,
+        long corruptCheckNanos,
+        long compactHashCheckNanos,
+        long downgradeCheckNanos) {
+    static MaintenanceConfig of(FlagValues flags) {
+        String mode = flags.text("auto-compaction-mode");
+        String retention = flags.text("auto-compaction-retention");
+        return new MaintenanceConfig(
+                mode,
+                retention,
+                mode.equals("periodic") ? kept(retention, TimeUnit.HOURS) : 0,
+                // As in etcd, each nanosecond of a duration counts as a revision.
+                mode.equals("revision") ? kept(retention, TimeUnit.NANOSECONDS) : 0,
+                flags.nanos("corrupt-check-time"),
+                flags.nanos("compact-hash-check-time"),
+                flags.nanos("downgrade-check-time"));
+    }
+
+    private static long kept(String retention, TimeUnit unitOfNumber) {
+        if (retention.isEmpty()) {
+            return 0;
+        }
+        return ConfigRules.isRetentionNumber(retention)
+                ? unitOfNumber.toNanos(Long.parseLong(retention))
+                : GoDuration.parseNanos(retention);
+    }
+}

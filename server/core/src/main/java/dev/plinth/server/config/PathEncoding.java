@@ -1,0 +1,92 @@
+package dev.plinth.server.config;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.net.URLDecoder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Refuses paths that are not UTF-8. Java replaces the invalid bytes of arguments and variables with
+ * U+FFFD, so such a path would name another file, and a member would start without its data.
+ */
+public final class PathEncoding {
+    /** How the flags end whose values may contain paths. */
+    private static final List<String> ENDINGS =
+            List.of(
+                    "-dir",
+                    "-file",
+                    "cert",
+                    "-key",
+                    "-url",
+                    "-urls",
+                    "-outputs",
+                    "-log",
+                    "auth-token");
+
+    private static final Pattern ESCAPES = Pattern.compile("(%\\p{XDigit}{2})+");
+
+    private PathEncoding() {}
+
+    /** Decodes a part of a URL. People write paths with and without escapes, so a lone % stays. */
+    public static String decode(String text) {
+        return ESCAPES.matcher(text)
+                .replaceAll(run -> Matcher.quoteReplacement(URLDecoder.decode(run.group(), UTF_8)));
+    }
+
+    /** Whether the escapes in a part of a URL stand for valid UTF-8. */
+    public static boolean hasValidEscapes(String text) {
+        return !decode(text.replaceAll("(?i)\uFFFD|%EF%BF%BD", "-")).contains("\uFFFD");
+    }
+
+    static void checkEscapes(String flag, String path) throws ConfigException {
+        if (!hasValidEscapes(path)) {
+            throw new ConfigException("--" + flag + ": " + refusal(path));
+        }
+    }
+
+    /** Checks the flags of the command line and the environment. */
+    public static void check(FlagValues values) throws ConfigException {
+        for (String name : values.givenNames()) {
+            boolean isPath = name.equals("name") && values.text("data-dir").isEmpty();
+            for (String ending : ENDINGS) {
+                isPath |= name.endsWith(ending);
+            }
+            if (isPath) {
+                check(name, values.text(name));
+            }
+        }
+    }
+
+    /** Checks a path from the command line or the environment. */
+    public static void check(String flag, String path) throws ConfigException {
+        if (path.indexOf('\uFFFD') >= 0 && !wasTyped(path)) {
+            throw new ConfigException("--" + flag + ": " + refusal(path));
+        }
+    }
+
+    /** The cause and the remedy, in one line. */
+    public static String refusal(String path) {
+        return "UTF-8".equals(System.getProperty("sun.jnu.encoding"))
+                ? "the path %s is not valid UTF-8, so Java cannot open it; rename it, or use a symbolic link to it"
+                        .formatted(path)
+                : "Java cannot open the path %s without a UTF-8 locale; install the locale C.UTF-8"
+                        .formatted(path);
+    }
+
+    /** Whether the process was given exactly this text. U+FFFD is a valid character too. */
+    private static boolean wasTyped(String text) {
+        String bytes = new String(text.getBytes(UTF_8), ISO_8859_1);
+        try {
+            return Files.readString(Path.of("/proc/self/cmdline"), ISO_8859_1).contains(bytes)
+                    || Files.readString(Path.of("/proc/self/environ"), ISO_8859_1).contains(bytes);
+        } catch (IOException _) {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,74 @@
+package dev.plinth.server.config;
+
+import static dev.plinth.server.config.ConfigException.refuseIf;
+
+import java.util.List;
+
+/**
+ * Automatic repair, the autopilot and the StatefulSet.
+ *
+ * @param repairsItself whether the member scrubs its files and replaces itself if they are damaged
+ * @param isReplica whether it serves all calls as a learner, and is meant to stay one
+ * @param intervalNanos the unit of the autopilot's waiting times
+ * @param scrubIntervalNanos time between the starts of two passes; 0 for no passes
+ * @param scrubBytesPerSecond 0 for no limit
+ */
+public record StewardConfig(
+        boolean repairsItself,
+        boolean isPod,
+        boolean isReplica,
+        boolean hasAutopilot,
+        long intervalNanos,
+        long leaderPriority,
+        boolean becomesVoter,
+        long scrubIntervalNanos,
+        long scrubBytesPerSecond) {
+
+    static StewardConfig of(FlagValues flags) {
+        return new StewardConfig(
+                flags.bool("auto-repair") || flags.bool("autopilot"),
+                flags.bool("stateful-set"),
+                flags.bool("replica"),
+                flags.bool("autopilot"),
+                flags.nanos("autopilot-interval"),
+                flags.number("leader-priority"),
+                flags.bool("become-voter"),
+                flags.nanos("scrub-interval"),
+                flags.number("scrub-rate"));
+    }
+
+    /** These settings without anything that acts by itself. */
+    StewardConfig passive() {
+        return new StewardConfig(
+                false,
+                false,
+                isReplica,
+                false,
+                intervalNanos,
+                leaderPriority,
+                false,
+                scrubIntervalNanos,
+                scrubBytesPerSecond);
+    }
+
+    void check(FlagValues flags) throws ConfigException {
+        refuseIf(
+                intervalNanos < 10_000_000L || intervalNanos > 60_000_000_000L,
+                "--autopilot-interval must be between 10ms and 1m");
+        refuseIf(isReplica && becomesVoter, "--replica and --become-voter exclude each other");
+        refuseIf(!hasAutopilot && leaderPriority != 0, "--leader-priority needs --autopilot");
+        refuseIf(!hasAutopilot && becomesVoter, "--become-voter needs --autopilot");
+        // These say who the members are, or would keep a part of the data outside of the volume.
+        for (String flag :
+                List.of(
+                        "initial-cluster",
+                        "discovery-srv",
+                        "discovery-endpoints",
+                        "force-new-cluster",
+                        "wal-dir")) {
+            refuseIf(
+                    !flags.isDefault(flag) && isPod,
+                    "--stateful-set cannot be combined with --" + flag);
+        }
+    }
+}

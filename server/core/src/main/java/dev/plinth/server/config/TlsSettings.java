@@ -1,0 +1,145 @@
+package dev.plinth.server.config;
+
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The TLS settings for one type of connection: with clients or with peers.
+ *
+ * @param certificate certificate for listeners, PEM; null for none
+ * @param key its key, PEM
+ * @param dialCertificate certificate for connections that this member opens; null to use the
+ *     listeners'
+ * @param dialKey its key
+ * @param authorities CAs for the other side's certificates, PEM; null for the system's
+ * @param revoked revocation list, PEM or DER; null for none
+ * @param demandsCertificate whether listeners require a certificate from the other side
+ * @param allowedNames accepted common names; empty for all
+ * @param allowedHosts the certificate must contain one of these host names; empty for all
+ * @param matchesAddress whether a certificate's names must match the sender's address
+ * @param isForPeers whether the other side is a member, and so trusts the same CAs
+ * @param isAutomatic whether to generate a certificate; then the other side's is not verified
+ * @param validYears validity of a generated certificate
+ * @param minVersion lowest version, {@code TLS1.2} or {@code TLS1.3}; empty for the default
+ * @param maxVersion highest version; empty for the default
+ * @param cipherSuites cipher suites for TLS 1.2 by their IANA names; empty for the default
+ */
+public record TlsSettings(
+        @Nullable Path certificate,
+        @Nullable Path key,
+        @Nullable Path dialCertificate,
+        @Nullable Path dialKey,
+        @Nullable Path authorities,
+        @Nullable Path revoked,
+        boolean demandsCertificate,
+        List<String> allowedNames,
+        List<String> allowedHosts,
+        boolean matchesAddress,
+        boolean isForPeers,
+        boolean isAutomatic,
+        long validYears,
+        String minVersion,
+        String maxVersion,
+        List<String> cipherSuites) {
+    public TlsSettings {
+        allowedNames = List.copyOf(allowedNames);
+        allowedHosts = List.copyOf(allowedHosts);
+        cipherSuites = List.copyOf(cipherSuites);
+    }
+
+    /**
+     * The settings for clients. Like in etcd, configuring a CA means that clients need a
+     * certificate.
+     */
+    static TlsSettings ofClients(FlagValues flags) {
+        return new TlsSettings(
+                flags.path("cert-file"),
+                flags.path("key-file"),
+                flags.path("client-cert-file"),
+                flags.path("client-key-file"),
+                flags.path("trusted-ca-file"),
+                flags.path("client-crl-file"),
+                flags.bool("client-cert-auth") || !flags.text("trusted-ca-file").isEmpty(),
+                List.of(),
+                flags.words("client-cert-allowed-hostname"),
+                false,
+                false,
+                isAutomatic(flags, ""),
+                flags.number("self-signed-cert-validity"),
+                flags.text("tls-min-version"),
+                flags.text("tls-max-version"),
+                flags.words("cipher-suites"));
+    }
+
+    /**
+     * The settings for connections between members. No CA has signed generated certificates, so
+     * members that use them cannot require signed ones from each other.
+     */
+    static TlsSettings ofPeers(FlagValues flags) {
+        boolean isAutomatic = isAutomatic(flags, "peer-");
+        return new TlsSettings(
+                flags.path("peer-cert-file"),
+                flags.path("peer-key-file"),
+                flags.path("peer-client-cert-file"),
+                flags.path("peer-client-key-file"),
+                isAutomatic ? null : flags.path("peer-trusted-ca-file"),
+                flags.path("peer-crl-file"),
+                !isAutomatic
+                        && (flags.bool("peer-client-cert-auth")
+                                || !flags.text("peer-trusted-ca-file").isEmpty()),
+                flags.words("peer-cert-allowed-cn"),
+                flags.words("peer-cert-allowed-hostname"),
+                !flags.bool("peer-skip-client-san-verification"),
+                true,
+                isAutomatic,
+                flags.number("self-signed-cert-validity"),
+                flags.text("tls-min-version"),
+                flags.text("tls-max-version"),
+                flags.words("cipher-suites"));
+    }
+
+    private static boolean isAutomatic(FlagValues flags, String prefix) {
+        return flags.bool(prefix + "auto-tls")
+                && flags.text(prefix + "cert-file").isEmpty()
+                && flags.text(prefix + "key-file").isEmpty();
+    }
+
+    public boolean hasCertificate() {
+        return certificate != null && key != null;
+    }
+
+    /** Returns these settings with a generated certificate for the listeners. */
+    public TlsSettings withMade(Path madeCertificate, Path madeKey) {
+        return with(madeCertificate, madeKey, matchesAddress);
+    }
+
+    /**
+     * Returns these settings for listeners that check a certificate's names against the client's
+     * address, such as those for metrics.
+     */
+    public TlsSettings matchingAddress() {
+        return with(certificate, key, true);
+    }
+
+    private TlsSettings with(
+            @Nullable Path ownCertificate, @Nullable Path ownKey, boolean matches) {
+        return new TlsSettings(
+                ownCertificate,
+                ownKey,
+                dialCertificate,
+                dialKey,
+                authorities,
+                revoked,
+                demandsCertificate,
+                allowedNames,
+                allowedHosts,
+                matches,
+                isForPeers,
+                isAutomatic,
+                validYears,
+                minVersion,
+                maxVersion,
+                cipherSuites);
+    }
+}

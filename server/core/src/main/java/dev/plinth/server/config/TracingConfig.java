@@ -1,0 +1,24 @@
+package dev.plinth.server.config;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Where traces go.
+ *
+ * @param address host and port of the collector; the connection is not encrypted
+ * @param instanceId distinguishes the members; may be empty
+ * @param sampledOfAMillion how many calls get a trace if their client has not decided that
+ */
+public record TracingConfig(
+        String address, String serviceName, String instanceId, long sampledOfAMillion) {
+    /** Null if tracing is off. */
+    static @Nullable TracingConfig of(FlagValues flags) {
+        TracingConfig config =
+                new TracingConfig(
+                        flags.text("distributed-tracing-address"),
+                        flags.text("distributed-tracing-service-name"),
+                        flags.text("distributed-tracing-instance-id"),
+                        flags.number("distributed-tracing-sampling-rate"));
+        return flags.bool("enable-distributed-tracing") ? config : null;
+    }
+}

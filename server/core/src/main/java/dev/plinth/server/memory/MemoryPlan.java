@@ -1,0 +1,153 @@
+package dev.plinth.server.memory;
+
+/**
+ * Divides a member's memory. Every limit that depends on the size of the heap or of the container
+ * comes from here, so that they add up:
+ *
+ * <pre>
+ *  container = heap + process + 2 x index
+ *  heap      = spared + log + forwarded proposals + shared
+ *  shared    = leases + watchers + requests (+ calls, settings and tokens of keyspaces)
+ * </pre>
+ *
+ * <p>Requests get what leases and watchers leave of the shared part, up to the budget. So each of
+ * the three can be large, but not all at once. The sums hold from a container of 256 MiB on.
+ */
+public record MemoryPlan(long heapBytes) {
+    /** The JVM's code, classes and threads, the network's buffers, and a little page cache. */
+    static final long PROCESS_BYTES = 128L << 20;
+
+    /** An index of this size is allowed everywhere, so a start need not find out the limit. */
+    public static final long INDEX_BYTES_MIN = 8L << 20;
+
+    /** Leases and watchers leave this much of the shared part to requests. */
+    public static final long REQUEST_BYTES_MIN = 8L << 20;
+
+    /** The log, each queue of proposals, and a connection's unread responses get such a part. */
+    private static final int HEAP_PARTS = 8;
+
+    private static final int LEASE_HEAP_PARTS = 3;
+    private static final int TENANT_CALL_PARTS = 5;
+    private static final long SPARED_BYTES_MIN = 32L << 20;
+    private static final long SHARED_BYTES_MIN = 16L << 20;
+    private static final long CONNECTION_BYTES_MIN = 16L << 20;
+    private static final int CONNECTIONS_MIN = 1024;
+    private static final int CONNECTION_HEAP_PARTS = 16;
+    private static final long RESTORE_BYTES_MAX = 128L << 20;
+
+    /** From this size of the heap on, the store's buffers have their full sizes. */
+    private static final long FULL_BUFFERS_HEAP_BYTES = 512L << 20;
+
+    /**
+     * A call costs about 6 KiB, its headers up to 4 KiB, and what its client does not read up to 8
+     * KiB. With this share per stream, one connection cannot fill the heap.
+     */
+    private static final long HEAP_BYTES_PER_STREAM = 32 << 10;
+
+    /**
+     * The heap for a connection. One with TLS and an open watch takes 9 KiB. TLS needs 7 KiB more
+     * in native memory, and up to 8 KiB of unread data that nothing counts wait in the network's
+     * buffers.
+     */
+    static final long BYTES_PER_CONNECTION = 10 << 10;
+
+    public static MemoryPlan ofProcess() {
+        return new MemoryPlan(Runtime.getRuntime().maxMemory());
+    }
+
+    /** For new objects, connections, the write buffer and the member's own structures. */
+    long sparedBytes() {
+        return Math.max(SPARED_BYTES_MIN, heapBytes / HEAP_PARTS);
+    }
+
+    /** For the log: first the entries that are not applied yet, then those for slow followers. */
+    public long logBytes() {
+        return heapBytes / HEAP_PARTS;
+    }
+
+    /**
+     * For the proposals of other members that wait for the log. A member's own have the same limit,
+     * and are part of the budget.
+     */
+    public long proposalBytes() {
+        return heapBytes / HEAP_PARTS;
+    }
+
+    /** For leases, watchers and requests together. */
+    public long sharedBytes() {
+        return Math.max(SHARED_BYTES_MIN, heapBytes - sparedBytes() - logBytes() - proposalBytes());
+    }
+
+    /** The budget for requests, unless a flag sets another one. */
+    public long budgetBytes() {
+        return Math.clamp(heapBytes / 2, SHARED_BYTES_MIN, sharedBytes());
+    }
+
+    /** For leases and their keys. */
+    public long leaseBytes() {
+        return Math.min(heapBytes / LEASE_HEAP_PARTS, sharedBytes() - REQUEST_BYTES_MIN);
+    }
+
+    /**
+     * For the key index: half of what heap and process leave, because its free blocks can take as
+     * much again. A heap that may take most of the memory does not get that full.
+     *
+     * @param memoryBytes the memory of the machine or the container
+     */
+    public long indexBytes(long memoryBytes) {
+        long rest = memoryBytes - Math.min(heapBytes, memoryBytes / 2) - PROCESS_BYTES;
+        return Math.max(INDEX_BYTES_MIN, rest / 2);
+    }
+
+    /** How much of the budget the unread responses of one connection may take. */
+    public long unreadBytes() {
+        return heapBytes / HEAP_PARTS;
+    }
+
+    /** How many calls one connection may have open. */
+    public long streamsMax() {
+        return heapBytes / HEAP_BYTES_PER_STREAM;
+    }
+
+    /**
+     * For what all connections but the main store's hold besides their calls. It comes from the
+     * spared part of the heap, and from the network's buffers.
+     */
+    public long tenantConnectionBytes() {
+        return Math.max(CONNECTION_BYTES_MIN, heapBytes / CONNECTION_HEAP_PARTS);
+    }
+
+    /**
+     * How many connections there may be besides the main store's. They may take an eighth of the
+     * heap, out of its spared part. Their native memory comes out of the page cache.
+     */
+    public int tenantConnectionsMax() {
+        return Math.clamp(
+                heapBytes / HEAP_PARTS / BYTES_PER_CONNECTION, CONNECTIONS_MIN, Integer.MAX_VALUE);
+    }
+
+    /** For the open calls of all keyspaces. */
+    public long tenantCallBytes() {
+        return sharedBytes() / TENANT_CALL_PARTS;
+    }
+
+    /** For the users, roles, alarms and quotas of prefixes of all keyspaces. */
+    public long tenantSettingBytes() {
+        return tenantCallBytes() / 2;
+    }
+
+    /** For the tokens of all keyspaces. */
+    public long tenantTokenBytes() {
+        return tenantCallBytes() / 4;
+    }
+
+    /** For sorting keys while the index is rebuilt. */
+    public int restoreBytes() {
+        return (int) Math.min(RESTORE_BYTES_MAX, heapBytes / 4);
+    }
+
+    /** The size of a buffer of the store that has {@code fullBytes} beside a large heap. */
+    public long bufferBytes(long fullBytes) {
+        return fullBytes * Math.min(heapBytes, FULL_BUFFERS_HEAP_BYTES) / FULL_BUFFERS_HEAP_BYTES;
+    }
+}

@@ -1,0 +1,270 @@
+package dev.plinth.server.memory;
+
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An amount of memory for which calls wait in the order of their arrival.
+ *
+ * <p>Small and large amounts wait separately, and small ones always have a sixteenth of the room.
+ * So a burst of large calls does not delay the small ones. An amount of more than half of the room
+ * may exceed it, up to a second limit for all large ones together.
+ *
+ * <p>Any thread. While nobody waits, taking and giving back cost one atomic operation each. No
+ * waiter is called with the lock held.
+ */
+public final class MemoryPool {
+    static final int SMALL_BYTES_MAX = 64 << 10;
+
+    /** Waiters give up after so many seconds in which none of their size has got its memory. */
+    static final int STALLED_SECONDS_MAX = 30;
+
+    /** From then on, the first waiter is about to be turned away, and those behind it count too. */
+    private static final int LAST_CHANCE_SECONDS = STALLED_SECONDS_MAX - 3;
+
+    private static final int RESERVE_PARTS = 16;
+
+    /** A call that waits. It is told once, unless it cancels. Neither method may take long. */
+    public interface Waiter {
+        /** How much it waits for. Must not change. */
+        long bytes();
+
+        /** The memory is now taken for it. */
+        void granted();
+
+        /** The holders of the memory do not give it back. */
+        void stalled();
+    }
+
+    /** The amounts of one size. */
+    private static final class Lane {
+        final AtomicLong taken = new AtomicLong();
+
+        /** Each with the value of {@link #seconds} at its arrival. */
+        final SequencedMap<Waiter, Long> waiters = new LinkedHashMap<>();
+
+        volatile int waiting;
+        int stalledSeconds;
+    }
+
+    /** What the small and the large amounts would take. */
+    private record Taken(long small, long large) {
+        Taken with(long bytes, int sign) {
+            return bytes <= SMALL_BYTES_MAX
+                    ? new Taken(small + sign * bytes, large)
+                    : new Taken(small, large + sign * bytes);
+        }
+    }
+
+    private final LongSupplier roomBytes;
+    private final LongSupplier largestBytes;
+    private final Lane small = new Lane();
+    private final Lane large = new Lane();
+
+    /** Counts the calls of {@link #secondPassed}. Guarded by this object's lock. */
+    private long seconds;
+
+    /**
+     * @param roomBytes the usual limit; may change
+     * @param largestBytes the limit for a large amount that is alone; may change
+     */
+    public MemoryPool(LongSupplier roomBytes, LongSupplier largestBytes) {
+        this.roomBytes = roomBytes;
+        this.largestBytes = largestBytes;
+    }
+
+    private Lane laneOf(long bytes) {
+        return bytes <= SMALL_BYTES_MAX ? small : large;
+    }
+
+    public long takenBytes() {
+        return small.taken.get() + large.taken.get();
+    }
+
+    public int waiting() {
+        return small.waiting + large.waiting;
+    }
+
+    /**
+     * Chooses which amount to take back for a waiter that is next in line and has waited for a
+     * whole second. The amount belongs to a set that makes enough room for that waiter, and from
+     * which none can be left out.
+     *
+     * @param amounts taken amounts that could be taken back; earlier ones are preferred
+     * @return the amount's index, or -1 if nobody needs them or all of them would not be enough
+     */
+    public synchronized int firstNeededOf(long[] amounts) {
+        Taken rest = new Taken(small.taken.get(), large.taken.get());
+        for (long amount : amounts) {
+            rest = rest.with(amount, -1);
+        }
+        int index = firstNeededOf(amounts, rest, small);
+        return index >= 0 ? index : firstNeededOf(amounts, rest, large);
+    }
+
+    private int firstNeededOf(long[] amounts, Taken rest, Lane lane) {
+        for (Map.Entry<Waiter, Long> waiter : lane.waiters.entrySet()) {
+            long bytes = waiter.getKey().bytes();
+            if (seconds - waiter.getValue() > 1 && fitsBeside(bytes, rest)) {
+                return firstNeededFor(bytes, amounts, rest);
+            }
+            if (lane.stalledSeconds < LAST_CHANCE_SECONDS) {
+                break;
+            }
+        }
+        return -1;
+    }
+
+    /** Spares each amount, from the last to the first, beside which the waiter still fits. */
+    private int firstNeededFor(long bytes, long[] amounts, Taken rest) {
+        Taken spared = rest;
+        int first = -1;
+        for (int i = amounts.length - 1; i >= 0; i--) {
+            Taken more = spared.with(amounts[i], 1);
+            if (fitsBeside(bytes, more)) {
+                spared = more;
+            } else if (amounts[i] > 0) {
+                first = i;
+            }
+        }
+        return first;
+    }
+
+    private boolean fitsBeside(long bytes, Taken taken) {
+        long ofSameSize = bytes <= SMALL_BYTES_MAX ? taken.small() : taken.large();
+        return bytes <= limitFor(bytes, taken.small(), taken.large()) - ofSameSize;
+    }
+
+    /** Takes an amount if it fits and has nobody to wait behind. */
+    public boolean tryTake(long bytes) {
+        return laneOf(bytes).waiting == 0 && takeIfFits(bytes, 0);
+    }
+
+    /**
+     * Takes an amount before those that wait, if it fits in place of an earlier one. The caller
+     * then gives the earlier one back.
+     */
+    public boolean tryTakeInstead(long bytes, long earlierBytes) {
+        return takeIfFits(bytes, laneOf(bytes).equals(laneOf(earlierBytes)) ? earlierBytes : 0);
+    }
+
+    /** Takes an amount that cannot wait, even if it does not fit. */
+    public void take(long bytes) {
+        laneOf(bytes).taken.addAndGet(bytes);
+    }
+
+    /** Gives back exactly an amount that was taken. */
+    public void give(long bytes) {
+        laneOf(bytes).taken.addAndGet(-bytes);
+        if (waiting() > 0) {
+            admit();
+        }
+    }
+
+    private boolean takeIfFits(long bytes, long replacedBytes) {
+        AtomicLong taken = laneOf(bytes).taken;
+        long before;
+        do {
+            before = taken.get();
+            if (bytes - replacedBytes
+                    > limitFor(bytes, small.taken.get(), large.taken.get()) - before) {
+                return false;
+            }
+        } while (!taken.compareAndSet(before, before + bytes));
+        return true;
+    }
+
+    /** How much all amounts of this size may take together, beside those of the other size. */
+    private long limitFor(long bytes, long smallBytes, long largeBytes) {
+        long room = roomBytes.getAsLong();
+        long reserve = room / RESERVE_PARTS;
+        if (bytes > room / 2) {
+            return largestBytes.getAsLong();
+        }
+        return bytes <= SMALL_BYTES_MAX
+                ? Math.max(reserve, room - largeBytes)
+                : room - Math.max(reserve, smallBytes);
+    }
+
+    /** Queues a waiter. It may be told within this call. */
+    public void await(Waiter waiter) {
+        Lane lane = laneOf(waiter.bytes());
+        synchronized (this) {
+            if (lane.waiters.isEmpty()) {
+                lane.stalledSeconds = 0;
+            }
+            lane.waiters.put(waiter, seconds);
+            lane.waiting = lane.waiters.size();
+        }
+        // The memory may have come back before this waiter was visible.
+        admit();
+    }
+
+    /** Removes a waiter, unless it is being told already. */
+    public void cancel(Waiter waiter) {
+        if (remove(waiter)) {
+            admit();
+        }
+    }
+
+    private synchronized boolean remove(Waiter waiter) {
+        Lane lane = laneOf(waiter.bytes());
+        boolean wasWaiting = lane.waiters.remove(waiter) != null;
+        lane.waiting = lane.waiters.size();
+        return wasWaiting;
+    }
+
+    private void admit() {
+        admit(small);
+        admit(large);
+    }
+
+    private void admit(Lane lane) {
+        for (Waiter next = nextThatFits(lane); next != null; next = nextThatFits(lane)) {
+            next.granted();
+        }
+    }
+
+    private synchronized @Nullable Waiter nextThatFits(Lane lane) {
+        if (lane.waiters.isEmpty() || !takeIfFits(lane.waiters.firstEntry().getKey().bytes(), 0)) {
+            return null;
+        }
+        lane.stalledSeconds = 0;
+        return removeFirst(lane);
+    }
+
+    private Waiter removeFirst(Lane lane) {
+        Waiter first = lane.waiters.pollFirstEntry().getKey();
+        lane.waiting = lane.waiters.size();
+        return first;
+    }
+
+    /** Call this once a second. It notices that the room has grown, and ends hopeless waits. */
+    public void secondPassed() {
+        synchronized (this) {
+            seconds++;
+            small.stalledSeconds++;
+            large.stalledSeconds++;
+        }
+        endStall(small);
+        endStall(large);
+    }
+
+    /** Turns waiters away until one fits. The first may just be too large for what is left. */
+    private void endStall(Lane lane) {
+        admit(lane);
+        for (Waiter next = nextStalled(lane); next != null; next = nextStalled(lane)) {
+            next.stalled();
+            admit(lane);
+        }
+    }
+
+    private synchronized @Nullable Waiter nextStalled(Lane lane) {
+        boolean isStalled = !lane.waiters.isEmpty() && lane.stalledSeconds >= STALLED_SECONDS_MAX;
+        return isStalled ? removeFirst(lane) : null;
+    }
+}

@@ -1,0 +1,83 @@
+package dev.plinth.server.observability;
+
+import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.rpc.Meter;
+import io.grpc.Status;
+import io.opentelemetry.api.common.AttributeKey;
+import io.opentelemetry.api.trace.Span;
+import io.opentelemetry.api.trace.SpanKind;
+import io.opentelemetry.api.trace.StatusCode;
+import io.opentelemetry.api.trace.Tracer;
+import io.opentelemetry.api.trace.propagation.W3CTraceContextPropagator;
+import io.opentelemetry.context.Context;
+import io.opentelemetry.context.propagation.TextMapGetter;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Creates a span for each call, from the arrival of its headers to its end. The span has gRPC's
+ * name for the method, and is a child of the span in the caller's W3C trace context. The
+ * attributes, and the choice of results that count as server errors, follow OpenTelemetry's
+ * conventions for gRPC. Any thread.
+ */
+final class CallSpans implements Meter {
+    private static final AttributeKey<String> SYSTEM = AttributeKey.stringKey("rpc.system");
+    private static final AttributeKey<String> SERVICE = AttributeKey.stringKey("rpc.service");
+    private static final AttributeKey<String> METHOD = AttributeKey.stringKey("rpc.method");
+    private static final AttributeKey<Long> CODE = AttributeKey.longKey("rpc.grpc.status_code");
+
+    private final Tracer tracer;
+    private final String fullMethodName;
+
+    CallSpans(Tracer tracer, String fullMethodName) {
+        this.fullMethodName = fullMethodName;
+        this.tracer = tracer;
+    }
+
+    @Override
+    public Meter started(Headers headers) {
+        Context parent =
+                W3CTraceContextPropagator.getInstance()
+                        .extract(Context.root(), headers, CallHeaders.READER);
+        int slash = fullMethodName.lastIndexOf('/');
+        Span span =
+                tracer.spanBuilder(fullMethodName)
+                        .setParent(parent)
+                        .setSpanKind(SpanKind.SERVER)
+                        .setAttribute(SYSTEM, "grpc")
+                        .setAttribute(SERVICE, fullMethodName.substring(0, Math.max(slash, 0)))
+                        .setAttribute(METHOD, fullMethodName.substring(slash + 1))
+                        .startSpan();
+        return span.isRecording() ? new Sampled(span) : Meter.NONE;
+    }
+
+    private record Sampled(Span span) implements Meter {
+
+        @Override
+        public void ended(Status status) {
+            span.setAttribute(CODE, (long) status.getCode().value());
+            if (isServersError(status.getCode())) {
+                String description = status.getDescription();
+                span.setStatus(StatusCode.ERROR, description == null ? "" : description);
+            }
+            span.end();
+        }
+    }
+
+    private static boolean isServersError(Status.Code code) {
+        return switch (code) {
+            case UNKNOWN, DEADLINE_EXCEEDED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE, DATA_LOSS ->
+                    true;
+            default -> false;
+        };
+    }
+
+    /** Reads the trace context from a call's headers. */
+    private enum CallHeaders implements TextMapGetter<Headers> {
+        READER;
+
+        @Override
+        public @Nullable String get(@Nullable Headers headers, String name) {
+            return headers == null ? null : headers.get(name);
+        }
+    }
+}

@@ -1,0 +1,118 @@
+package dev.plinth.server.observability;
+
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/** All series with the same name, sorted by label values. Any thread. */
+final class Family {
+    /** The type of metric, as named in the text formats. */
+    enum Type {
+        COUNTER,
+        GAUGE,
+        HISTOGRAM
+    }
+
+    private final String name;
+    private final Type type;
+    private final String help;
+    private final List<String> labelNames;
+
+    /** The positions of the labels, sorted by their names. */
+    private final List<Integer> labelOrder;
+
+    private final Supplier<Series> maker;
+
+    /** Returns the series, if they are kept elsewhere; null if they are in {@link #series}. */
+    private volatile @Nullable Supplier<Map<List<String>, Series>> owner;
+
+    private final Map<List<String>, Series> series = new ConcurrentSkipListMap<>(this::compare);
+
+    Family(String name, Type type, String help, List<String> labelNames, Supplier<Series> maker) {
+        this.name = name;
+        this.type = type;
+        this.help = help;
+        this.labelNames = labelNames;
+        // Most metrics have no labels, and each keyspace registers hundreds.
+        this.labelOrder =
+                labelNames.isEmpty()
+                        ? List.of()
+                        : IntStream.range(0, labelNames.size())
+                                .boxed()
+                                .sorted(Comparator.comparing(labelNames::get))
+                                .toList();
+        this.maker = maker;
+    }
+
+    private int compare(List<String> a, List<String> b) {
+        for (int i = 0; i < labelOrder.size(); i++) {
+            int label = labelOrder.get(i);
+            int order = a.get(label).compareTo(b.get(label));
+            if (order != 0) {
+                return order;
+            }
+        }
+        return 0;
+    }
+
+    Series series(String... labelValues) {
+        return series.computeIfAbsent(key(labelValues), _ -> maker.get());
+    }
+
+    void put(Series one, String... labelValues) {
+        series.put(key(labelValues), one);
+    }
+
+    private List<String> key(String... labelValues) {
+        if (labelValues.length != labelNames.size()) {
+            throw new IllegalArgumentException(
+                    name + " has labels " + labelNames + ", not " + labelValues.length);
+        }
+        return List.of(labelValues);
+    }
+
+    boolean isSame(Type otherType, List<String> otherLabelNames) {
+        return type == otherType && labelNames.equals(otherLabelNames);
+    }
+
+    String name() {
+        return name;
+    }
+
+    Type type() {
+        return type;
+    }
+
+    String help() {
+        return help;
+    }
+
+    List<String> labelNames() {
+        return labelNames;
+    }
+
+    /** Scripts search the metrics as text, so labels have the same order as in etcd. */
+    List<Integer> labelOrder() {
+        return labelOrder;
+    }
+
+    Map<List<String>, Series> series() {
+        Supplier<Map<List<String>, Series>> keeper = owner;
+        if (keeper == null) {
+            return series;
+        }
+        Map<List<String>, Series> sorted = new TreeMap<>(this::compare);
+        sorted.putAll(keeper.get());
+        return sorted;
+    }
+
+    /** From now on, the series come from {@code newOwner} whenever someone reads them. */
+    void keptBy(Supplier<Map<List<String>, Series>> newOwner) {
+        owner = newOwner;
+    }
+}

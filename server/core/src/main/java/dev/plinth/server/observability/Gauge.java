@@ -1,0 +1,23 @@
+package dev.plinth.server.observability;
+
+import java.util.concurrent.atomic.AtomicLong;
+
+/** An integer that can go up and down. Any thread. */
+public final class Gauge implements Series {
+    private final AtomicLong value = new AtomicLong();
+
+    Gauge() {}
+
+    public void set(long now) {
+        value.set(now);
+    }
+
+    /** Adds an amount, which may be negative. */
+    public void add(long amount) {
+        value.addAndGet(amount);
+    }
+
+    public long value() {
+        return value.get();
+    }
+}

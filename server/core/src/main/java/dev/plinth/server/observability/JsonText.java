@@ -1,0 +1,65 @@
+package dev.plinth.server.observability;
+
+import dev.plinth.server.config.GoDuration;
+import dev.plinth.server.json.JsonStrings;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Formats values as JSON. Numbers keep all 64 bits; durations use Go's format. */
+final class JsonText {
+    private JsonText() {}
+
+    /**
+     * @param isSpaced whether blanks follow the commas of a list. Maps never have blanks, as in the
+     *     log of etcd
+     */
+    static void appendValue(StringBuilder out, @Nullable Object value, boolean isSpaced) {
+        switch (value) {
+            case null -> out.append("null");
+            case Boolean b -> out.append(b.booleanValue());
+            case Double d when d.isNaN() || d.isInfinite() -> JsonStrings.append(out, d.toString());
+            case Number n -> out.append(n);
+            case Duration d -> JsonStrings.append(out, GoDuration.format(d.toNanos()));
+            case Throwable t -> JsonStrings.append(out, describe(t));
+            // A path is iterable, and its first element is a path again: this would never end as a
+            // list.
+            case Path path -> JsonStrings.append(out, path.toString());
+            case Object[] items -> appendItems(out, Arrays.asList(items), isSpaced);
+            case Iterable<?> items -> appendItems(out, items, isSpaced);
+            case Map<?, ?> map -> appendMap(out, map);
+            default -> JsonStrings.append(out, value.toString());
+        }
+    }
+
+    static String describe(Throwable thrown) {
+        String message = thrown.getMessage();
+        return message == null ? thrown.getClass().getName() : message;
+    }
+
+    private static void appendItems(StringBuilder out, Iterable<?> items, boolean isSpaced) {
+        out.append('[');
+        String separator = "";
+        for (Object item : items) {
+            out.append(separator);
+            appendValue(out, item, isSpaced);
+            separator = isSpaced ? ", " : ",";
+        }
+        out.append(']');
+    }
+
+    private static void appendMap(StringBuilder out, Map<?, ?> map) {
+        out.append('{');
+        String separator = "";
+        for (Map.Entry<?, ?> entry : map.entrySet()) {
+            out.append(separator);
+            JsonStrings.append(out, String.valueOf(entry.getKey()));
+            out.append(':');
+            appendValue(out, entry.getValue(), false);
+            separator = ",";
+        }
+        out.append('}');
+    }
+}

@@ -1,0 +1,24 @@
+package dev.plinth.server.observability;
+
+/**
+ * A metric with labels: one series for each combination of label values. Any thread. Frequent users
+ * should keep the result of {@link #with}.
+ *
+ * @param <S> counters, gauges or histograms
+ */
+public final class Labeled<S> {
+    private final Family family;
+    private final Class<S> kind;
+
+    Labeled(Family family, Class<S> kind) {
+        this.family = family;
+        this.kind = kind;
+    }
+
+    /**
+     * The series for these label values, in the order of the label names. Creates it if necessary.
+     */
+    public S with(String... labelValues) {
+        return kind.cast(family.series(labelValues));
+    }
+}

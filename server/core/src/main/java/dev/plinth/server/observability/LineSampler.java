@@ -1,0 +1,33 @@
+package dev.plinth.server.observability;
+
+import java.util.Arrays;
+
+/**
+ * Limits repeated lines. Of lines with the same level and message, only the first 100 per second
+ * pass, and then every 100th. The counters are in a hash table, so two messages may share one.
+ * While one of them floods the log, single lines of the other may then be missing too.
+ *
+ * <p>Not thread-safe: the sink calls it with its lock held.
+ */
+final class LineSampler {
+    private static final int FIRST = 100;
+    private static final int THEREAFTER = 100;
+    private static final int COUNTERS = 4096;
+
+    private final long[] seconds = new long[COUNTERS];
+    private final int[] counts = new int[COUNTERS];
+
+    LineSampler() {
+        Arrays.fill(seconds, Long.MIN_VALUE);
+    }
+
+    boolean admits(LogLevel level, String message, long second) {
+        int slot = (message.hashCode() * 31 + level.hashCode()) & (COUNTERS - 1);
+        if (seconds[slot] != second) {
+            seconds[slot] = second;
+            counts[slot] = 0;
+        }
+        int count = ++counts[slot];
+        return count <= FIRST || (count - FIRST) % THEREAFTER == 0;
+    }
+}

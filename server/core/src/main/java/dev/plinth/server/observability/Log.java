@@ -1,0 +1,256 @@
+package dev.plinth.server.observability;
+
+import java.text.MessageFormat;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.ResourceBundle;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The server's logger. A line has a message and fields, which are passed as alternating keys and
+ * values: {@code log.info("opened backend db", "path", path)}. Pass the ids of members and clusters
+ * as hexadecimal text, as etcd prints them.
+ *
+ * <p>The lower modules log through {@link System.Logger}, which ends up here too. Their parameters
+ * are also keys and values, unless the message contains the placeholder {@code {0}}. A message of
+ * the form {@code purged: path={0}} reads well in any logger, and has fields here.
+ *
+ * <p>Thread-safe.
+ */
+public final class Log implements System.Logger {
+    private static final Object[] NO_FIELDS = {};
+    private static final Pattern WITH_FIELDS =
+            Pattern.compile("(.*?): ([a-z-]+=[^,]*(?:, [a-z-]+=[^,]*)*)");
+    private static final Pattern PLACEHOLDER = Pattern.compile("\\{(\\d{1,2})}");
+
+    /** What all loggers of one part of the process have in common. */
+    private record Scope(
+            String key, String value, Predicate<LogLevel> isRoutine, Predicate<String> isSurplus) {}
+
+    private final LogSink sink;
+    private final @Nullable Scope scope;
+    private final String name;
+    private final @Nullable String shownName;
+    private final @Nullable Object[] firstFields;
+
+    /**
+     * @param name appears in each line, unless it is empty or a Java name. The exception is the
+     *     package {@code dev.plinth.raft}, which appears as {@code raft}, as in etcd
+     */
+    public Log(LogSink sink, String name) {
+        this(sink, null, name, NO_FIELDS);
+    }
+
+    private Log(LogSink sink, @Nullable Scope scope, String name, @Nullable Object[] firstFields) {
+        this.scope = scope;
+        this.firstFields = firstFields;
+        this.sink = sink;
+        this.name = name;
+        this.shownName = shownName(name);
+    }
+
+    /** A log that writes nowhere. */
+    public static Log silent() {
+        LogSink.Settings nowhere =
+                new LogSink.Settings(LogLevel.FATAL, LogSink.Format.JSON, List.of());
+        return new Log(new LogSink(InstantSource.system(), ZoneOffset.UTC, nowhere), "");
+    }
+
+    /** The name that appears in lines; null for none. */
+    private static @Nullable String shownName(String name) {
+        if (name.startsWith("dev.plinth.raft")) {
+            return "raft";
+        }
+        return name.isEmpty() || name.indexOf('.') >= 0 ? null : name;
+    }
+
+    /** A logger with another name and the same sink. */
+    public Log named(String otherName) {
+        return new Log(sink, scope, otherName, NO_FIELDS);
+    }
+
+    /** A logger whose lines from {@link #debug} to {@link #fatal} begin with these fields. */
+    public Log with(@Nullable Object... keysAndValues) {
+        return new Log(sink, scope, name, fields(keysAndValues));
+    }
+
+    /**
+     * A logger for one of many like parts. All its lines begin with this field, and so do those of
+     * the loggers that are made from it.
+     *
+     * @param isRoutine whether lines of a level are only for debugging at the moment
+     */
+    public Log scoped(String key, String value, Predicate<LogLevel> isRoutine) {
+        return scoped(key, value, isRoutine, _ -> false);
+    }
+
+    /**
+     * The same, for parts that may repeat each other.
+     *
+     * @param isSurplus is asked once for the message of each warning, and makes it a debug line
+     */
+    public Log scoped(
+            String key, String value, Predicate<LogLevel> isRoutine, Predicate<String> isSurplus) {
+        return new Log(sink, new Scope(key, value, isRoutine, isSurplus), name, firstFields);
+    }
+
+    /**
+     * For events that hundreds of like parts have at once. In a {@link #scoped} logger, its info
+     * lines are only for debugging. Any other logger stays as it is.
+     */
+    public Log quietAmongMany() {
+        Scope own = scope;
+        return own == null
+                ? this
+                : scoped(
+                        own.key(),
+                        own.value(),
+                        own.isRoutine().or(LogLevel.INFO::equals),
+                        own.isSurplus());
+    }
+
+    private LogLevel shown(LogLevel level) {
+        return scope != null && scope.isRoutine().test(level) ? LogLevel.DEBUG : level;
+    }
+
+    private void write(
+            LogLevel level, String message, @Nullable Object[] fields, @Nullable Throwable thrown) {
+        @Nullable Object[] all = fields;
+        if (scope != null) {
+            all = new Object[fields.length + 2];
+            all[0] = scope.key();
+            all[1] = scope.value();
+            System.arraycopy(fields, 0, all, 2, fields.length);
+        }
+        LogLevel shown = shown(level);
+        boolean isSurplus =
+                shown == LogLevel.WARN && scope != null && scope.isSurplus().test(message);
+        sink.write(isSurplus ? LogLevel.DEBUG : shown, shownName, message, all, thrown);
+    }
+
+    private @Nullable Object[] fields(@Nullable Object[] more) {
+        if (firstFields.length == 0) {
+            return more;
+        }
+        @Nullable Object[] all = Arrays.copyOf(firstFields, firstFields.length + more.length);
+        System.arraycopy(more, 0, all, firstFields.length, more.length);
+        return all;
+    }
+
+    public void debug(String message, @Nullable Object... keysAndValues) {
+        write(LogLevel.DEBUG, message, fields(keysAndValues), null);
+    }
+
+    public void info(String message, @Nullable Object... keysAndValues) {
+        write(LogLevel.INFO, message, fields(keysAndValues), null);
+    }
+
+    /** Logs something that an operator should look at. */
+    public void warn(String message, @Nullable Object... keysAndValues) {
+        write(LogLevel.WARN, message, fields(keysAndValues), null);
+    }
+
+    public void error(String message, @Nullable Object... keysAndValues) {
+        write(LogLevel.ERROR, message, fields(keysAndValues), null);
+    }
+
+    public void error(String message, Throwable cause, @Nullable Object... keysAndValues) {
+        write(LogLevel.ERROR, message, fields(keysAndValues), cause);
+    }
+
+    /** Logs the last line before the process ends. The caller must end the process. */
+    public void fatal(String message, @Nullable Object... keysAndValues) {
+        write(LogLevel.FATAL, message, fields(keysAndValues), null);
+    }
+
+    /** Call this before the process ends: see {@link LogSink#drain}. */
+    public void drain() {
+        sink.drain();
+    }
+
+    /** How many lines of all loggers with this sink were dropped on the way to a target. */
+    public long droppedLines() {
+        return sink.droppedLines();
+    }
+
+    @Override
+    public String getName() {
+        return name;
+    }
+
+    @Override
+    public boolean isLoggable(Level level) {
+        // OFF and ALL are thresholds, not levels of a line.
+        return level != Level.OFF
+                && level != Level.ALL
+                && sink.isEnabled(shown(LogLevel.of(level)));
+    }
+
+    @Override
+    public void log(
+            Level level,
+            @Nullable ResourceBundle bundle,
+            @Nullable String message,
+            @Nullable Throwable thrown) {
+        if (isLoggable(level)) {
+            write(LogLevel.of(level), localized(bundle, message), NO_FIELDS, thrown);
+        }
+    }
+
+    @Override
+    public void log(
+            Level level,
+            @Nullable ResourceBundle bundle,
+            @Nullable String format,
+            @Nullable Object @Nullable ... params) {
+        if (!isLoggable(level)) {
+            return;
+        }
+        String text = localized(bundle, format);
+        if (params == null || params.length == 0) {
+            write(LogLevel.of(level), text, NO_FIELDS, null);
+        } else if (text.contains("{0")) {
+            if (writeWithFields(LogLevel.of(level), text, params)) {
+                return;
+            }
+            String message = MessageFormat.format(text, params);
+            write(LogLevel.of(level), message, NO_FIELDS, null);
+        } else {
+            write(LogLevel.of(level), text, params, null);
+        }
+    }
+
+    /** Writes {@code message: key={0}, key={1}} as a message with fields; false for other texts. */
+    private boolean writeWithFields(LogLevel level, String format, @Nullable Object[] params) {
+        Matcher whole = WITH_FIELDS.matcher(format);
+        if (!whole.matches()) {
+            return false;
+        }
+        List<@Nullable Object> fields = new ArrayList<>();
+        for (String field : whole.group(2).split(", ", -1)) {
+            String[] parts = field.split("=", 2);
+            Matcher place = PLACEHOLDER.matcher(parts[1]);
+            int index = place.matches() ? Integer.parseInt(place.group(1)) : params.length;
+            fields.add(parts[0]);
+            fields.add(
+                    index < params.length ? params[index] : MessageFormat.format(parts[1], params));
+        }
+        String message = MessageFormat.format(whole.group(1), params);
+        write(level, message, fields.toArray(), null);
+        return true;
+    }
+
+    /** Looks up a message in a bundle, as {@link System.Logger} requires. */
+    private static String localized(@Nullable ResourceBundle bundle, @Nullable String text) {
+        if (text == null) {
+            return "";
+        }
+        return bundle != null && bundle.containsKey(text) ? bundle.getString(text) : text;
+    }
+}

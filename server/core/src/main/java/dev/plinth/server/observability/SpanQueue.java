@@ -1,0 +1,114 @@
+package dev.plinth.server.observability;
+
+import io.opentelemetry.context.Context;
+import io.opentelemetry.sdk.common.CompletableResultCode;
+import io.opentelemetry.sdk.trace.ReadWriteSpan;
+import io.opentelemetry.sdk.trace.ReadableSpan;
+import io.opentelemetry.sdk.trace.SpanProcessor;
+import io.opentelemetry.sdk.trace.data.SpanData;
+import io.opentelemetry.sdk.trace.export.BatchSpanProcessor;
+import io.opentelemetry.sdk.trace.export.SpanExporter;
+import java.util.Collection;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * The spans between the calls and the collector. It counts those that find no room and those that
+ * the collector does not take, and logs their number once the collector takes spans again. No call
+ * waits for it. Any thread.
+ */
+final class SpanQueue implements SpanProcessor {
+    static final int WAITING_MAX = 2048;
+
+    private final Semaphore room = new Semaphore(WAITING_MAX);
+    private final AtomicLong dropped = new AtomicLong();
+    private final AtomicLong reported = new AtomicLong();
+    private final SpanProcessor batches;
+    private final Log log;
+
+    SpanQueue(SpanExporter collector, Log log) {
+        this.log = log;
+        // It never fills up, because it would not tell what it drops.
+        this.batches =
+                BatchSpanProcessor.builder(new Exporter(collector))
+                        .setMaxQueueSize(2 * WAITING_MAX)
+                        .build();
+    }
+
+    long dropped() {
+        return dropped.get();
+    }
+
+    @Override
+    public void onEnd(ReadableSpan span) {
+        if (room.tryAcquire()) {
+            batches.onEnd(span);
+        } else {
+            dropped.incrementAndGet();
+        }
+    }
+
+    @Override
+    public boolean isEndRequired() {
+        return true;
+    }
+
+    @Override
+    public void onStart(Context parent, ReadWriteSpan span) {}
+
+    @Override
+    public boolean isStartRequired() {
+        return false;
+    }
+
+    @Override
+    public CompletableResultCode forceFlush() {
+        return batches.forceFlush();
+    }
+
+    @Override
+    public CompletableResultCode shutdown() {
+        return batches.shutdown();
+    }
+
+    private void exported(int spans, boolean isSuccess) {
+        if (!isSuccess) {
+            dropped.addAndGet(spans);
+            return;
+        }
+        long all = dropped.get();
+        long untold = all - reported.getAndAccumulate(all, Math::max);
+        if (untold > 0) {
+            log.warn(
+                    "tracing has dropped spans, because the collector was slow or unreachable",
+                    "spans",
+                    untold);
+        }
+    }
+
+    private final class Exporter implements SpanExporter {
+        private final SpanExporter collector;
+
+        Exporter(SpanExporter collector) {
+            this.collector = collector;
+        }
+
+        @Override
+        public CompletableResultCode export(Collection<SpanData> batch) {
+            int spans = batch.size();
+            room.release(spans);
+            CompletableResultCode result = collector.export(batch);
+            return result.whenComplete(() -> exported(spans, result.isSuccess()));
+        }
+
+        @Override
+        public CompletableResultCode flush() {
+            return collector.flush();
+        }
+
+        @Override
+        public CompletableResultCode shutdown() {
+            return collector.shutdown();
+        }
+    }
+}

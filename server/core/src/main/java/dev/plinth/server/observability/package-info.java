@@ -1,0 +1,20 @@
+/**
+ * What a member reports about itself: its log, metrics and traces.
+ *
+ * <p>{@link dev.plinth.server.observability.Log} writes the process log in etcd's format: one JSON
+ * object per line or tab-separated text, with the fields in etcd's order and repeated lines
+ * limited. Engine modules log through {@link System.Logger}, and {@link
+ * dev.plinth.server.observability.SinkLoggerFinder} connects them to this log. A line is written
+ * before the call returns, because the process may end right after it.
+ *
+ * <p>{@link dev.plinth.server.observability.Metrics} holds counters, gauges and histograms with the
+ * names that dashboards expect. Any thread may log and count.
+ *
+ * <p>{@link dev.plinth.server.observability.Tracing} sends OpenTelemetry spans of calls to a
+ * collector. Only the start-up code uses it, so without tracing, no class of OpenTelemetry is
+ * loaded.
+ */
+@NullMarked
+package dev.plinth.server.observability;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,38 @@
+package dev.plinth.server.routes;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An entry in a port's routing table, which maps requests to endpoints.
+ *
+ * @param access who may use it
+ * @param flag the flag that enables it; null if it is always enabled
+ * @param paths its paths; a star at the end matches anything
+ */
+public record Route(Access access, @Nullable String flag, List<String> paths) {
+    public Route {
+        paths = List.copyOf(paths);
+    }
+
+    public static Route to(Access access, String... paths) {
+        return new Route(access, null, List.of(paths));
+    }
+
+    /** A route that is only enabled by a flag. */
+    public static Route with(String flag, Access access, String... paths) {
+        return new Route(access, flag, List.of(paths));
+    }
+
+    public boolean matches(String asked) {
+        for (String path : paths) {
+            int last = path.length() - 1;
+            if (path.charAt(last) == '*'
+                    ? asked.regionMatches(0, path, 0, last)
+                    : asked.equals(path)) {
+                return true;
+            }
+        }
+        return false;
+    }
+}

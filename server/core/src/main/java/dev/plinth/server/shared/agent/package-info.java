@@ -1,5 +1,0 @@
-/** Loops that a thread or a test drives turn by turn, and the hand-overs between them. */
-@NullMarked
-package dev.plinth.server.shared.agent;
-
-import org.jspecify.annotations.NullMarked;

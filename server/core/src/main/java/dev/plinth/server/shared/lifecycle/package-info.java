@@ -1,5 +1,0 @@
-/** How a part refuses to start, when the process is warm, and in which order the parts stop. */
-@NullMarked
-package dev.plinth.server.shared.lifecycle;
-
-import org.jspecify.annotations.NullMarked;

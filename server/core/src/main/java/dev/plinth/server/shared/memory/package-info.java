@@ -1,5 +1,0 @@
-/** How a member divides its memory, and how calls wait for their part of it. */
-@NullMarked
-package dev.plinth.server.shared.memory;
-
-import org.jspecify.annotations.NullMarked;

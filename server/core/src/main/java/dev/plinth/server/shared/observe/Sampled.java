@@ -1,6 +1,0 @@
-package dev.plinth.server.shared.observe;
-
-import java.util.function.DoubleSupplier;
-
-/** A value that a function returns when someone reads the metrics. */
-record Sampled(DoubleSupplier value) implements Series {}

@@ -1,4 +1,0 @@
-package dev.plinth.server.shared.observe;
-
-/** The data for one name and one combination of label values. */
-sealed interface Series permits Counter, Gauge, Histogram, Sampled {}

@@ -1,5 +1,0 @@
-/** The form of a routing table, for both ports: paths, and who may use them. */
-@NullMarked
-package dev.plinth.server.shared.routes;
-
-import org.jspecify.annotations.NullMarked;

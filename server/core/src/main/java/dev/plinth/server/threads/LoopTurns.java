@@ -1,0 +1,90 @@
+package dev.plinth.server.threads;
+
+import java.util.ArrayDeque;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+
+/**
+ * Lets a group of connections do only a few steps of some kind before their event loop looks at its
+ * other sockets again. The rest wait in the order of their arrival.
+ *
+ * <p>This is for work that the scheduler cannot see, such as handshakes and invalid requests.
+ * Hundreds of those would make each round of the loop long, and any other call needs several
+ * rounds. Each loop has its own line, and is the only thread to use it.
+ */
+public final class LoopTurns {
+    private final int perRound;
+    private final long nanosPerExtra;
+    private final LongSupplier clock;
+    private final Map<ScheduledExecutorService, Line> lines = new ConcurrentHashMap<>();
+
+    /**
+     * @param nanosPerExtra one more step is allowed for each such period that the loop spends on
+     *     other work, so that a busy member does not keep the group out; longer than a step
+     * @param clock monotonic nanoseconds
+     */
+    public LoopTurns(int perRound, long nanosPerExtra, LongSupplier clock) {
+        this.perRound = perRound;
+        this.nanosPerExtra = nanosPerExtra;
+        this.clock = clock;
+    }
+
+    /**
+     * Returns false if the step must wait. Call this on the loop.
+     *
+     * @param step runs after that wait, and has the turn then. It returns false if its connection
+     *     has closed, and does not count then
+     */
+    public boolean take(ScheduledExecutorService loop, BooleanSupplier step) {
+        return lines.computeIfAbsent(loop, Line::new).take(step);
+    }
+
+    private final class Line {
+        private final ScheduledExecutorService loop;
+        private final ArrayDeque<BooleanSupplier> waiting = new ArrayDeque<>();
+
+        /** Zero from the last step of a round until the waiting ones of the next have run. */
+        private long left = perRound;
+
+        private long endNanos;
+
+        Line(ScheduledExecutorService loop) {
+            this.loop = loop;
+        }
+
+        boolean take(BooleanSupplier step) {
+            if (left == 0) {
+                waiting.add(step);
+                return false;
+            }
+            leave(left - 1);
+            return true;
+        }
+
+        private void leave(long steps) {
+            left = steps;
+            if (steps == 0) {
+                endNanos = clock.getAsLong();
+                // A plain task could run at once after this one, without a look at the sockets.
+                var _ = loop.schedule(this::nextRound, 0, TimeUnit.NANOSECONDS);
+            }
+        }
+
+        private void nextRound() {
+            long steps = perRound + (clock.getAsLong() - endNanos) / nanosPerExtra;
+            try {
+                while (steps > 0 && !waiting.isEmpty()) {
+                    if (waiting.remove().getAsBoolean()) {
+                        steps--;
+                    }
+                }
+            } finally {
+                leave(waiting.isEmpty() ? Math.min(steps, perRound) : 0);
+            }
+        }
+    }
+}

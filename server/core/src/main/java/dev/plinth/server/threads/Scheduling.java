@@ -1,0 +1,151 @@
+package dev.plinth.server.threads;
+
+import dev.plinth.server.observability.Log;
+import dev.plinth.walio.io.ThreadPriorities;
+import dev.plinth.walio.io.TimeSlices;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
+
+/**
+ * Tells the kernel which threads a request waits for, and which do work that can wait. A member
+ * works without this, so failures are only logged.
+ */
+public final class Scheduling {
+    /** Leaves the compiler a fifth of the share that another thread has of a busy core. */
+    private static final int COMPILER_NICE = 7;
+
+    /** Leaves the threads that write the files a third. */
+    private static final int WRITER_NICE = 5;
+
+    // A short slice lasts for a whole turn of a socket's thread, and is below the kernel's default
+    // for two cores. A long one is barely longer: a thread that cannot interrupt it has to wait for
+    // its end, even while another core is idle.
+    private static final long SHORT_SLICE_NANOS = 1_000_000;
+    private static final long LONG_SLICE_NANOS = 1_100_000;
+
+    /** The last one collects garbage. */
+    private static final List<String> URGENT =
+            List.of("raft-loop", "wal-writer", "apply-loop", "VM Thread");
+
+    /** Not the quick compiler: after a start, requests are interpreted until it is done. */
+    private static final List<String> PATIENT =
+            List.of("C2 Compiler", "committer", "compactor", "wal-filler", "scrub", "backup-");
+
+    private static final List<String> WRITERS = List.of("committer", "wal-filler");
+
+    /** The compilers outlive a member that starts again, and must not be lowered twice. */
+    private static final Set<String> SETTLED = ConcurrentHashMap.newKeySet();
+
+    private static final ThreadLocal<Boolean> IS_LOWERED = ThreadLocal.withInitial(() -> false);
+
+    private Scheduling() {}
+
+    /**
+     * Makes the optimizing compiler give way to the member's threads. It has many seconds of work
+     * after a start, and requests would wait for its core. The quick compiler keeps its priority,
+     * because without it, requests are interpreted.
+     */
+    public static void lowerCompiler(Log log) {
+        lower("C2 Compiler", COMPILER_NICE, log);
+    }
+
+    /**
+     * Both compilers, which end at nice 10 and 15. Only if the member has the process to itself.
+     */
+    public static List<SettlingCompiler> compilers(LongSupplier operations, Log log) {
+        // On one core, the launcher makes them wait much longer, so an idle one may not have begun.
+        return Runtime.getRuntime().availableProcessors() == 1
+                ? List.of()
+                : List.of(
+                        settling("C1 Compiler", operations, 1_000, 10, log),
+                        settling("C2 Compiler", operations, 10_000, 15 - COMPILER_NICE, log));
+    }
+
+    private static SettlingCompiler settling(
+            String name, LongSupplier operations, long operationsMin, int steps, Log log) {
+        return new SettlingCompiler(
+                operations,
+                operationsMin,
+                () -> isBusy(name),
+                () -> {
+                    if (SETTLED.add(name)) {
+                        lower(name, steps, log);
+                    }
+                });
+    }
+
+    /** Whether the optimizing compiler has work; false if the system does not say. */
+    public static boolean isOptimizing() {
+        try {
+            return ThreadPriorities.wantsCore("C2 Compiler");
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    private static boolean isBusy(String compiler) {
+        try {
+            return ThreadPriorities.wantsCore(compiler);
+        } catch (IOException _) {
+            return true;
+        }
+    }
+
+    private static void lower(String compiler, int steps, Log log) {
+        try {
+            var _ = TimeSlices.set(List.of(compiler), LONG_SLICE_NANOS);
+            var _ = ThreadPriorities.lower(compiler, steps);
+        } catch (IOException | RuntimeException e) {
+            log.debug("did not lower the compiler", "error", String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** Lets requests interrupt background work. Only if the member has the process to itself. */
+    public static void setSlices(Log log) {
+        try {
+            var _ = TimeSlices.set(URGENT, SHORT_SLICE_NANOS);
+            var _ = TimeSlices.set(PATIENT, LONG_SLICE_NANOS);
+            for (String writer : WRITERS) {
+                var _ = ThreadPriorities.lower(writer, WRITER_NICE);
+            }
+        } catch (IOException | RuntimeException e) {
+            log.debug("did not set time slices", "error", String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** Wraps all the work of a thread that requests wait for, and that may start at any time. */
+    public static Runnable urgently(Runnable work) {
+        return withSlice(SHORT_SLICE_NANOS, work);
+    }
+
+    /** The same for a thread with long work, which would inherit the slice of a socket's thread. */
+    public static Runnable patiently(Runnable work) {
+        return withSlice(LONG_SLICE_NANOS, work);
+    }
+
+    /** Like {@link #patiently}, and the thread gets as small a share as the committer. */
+    public static Runnable inBackground(Runnable work) {
+        return patiently(() -> {
+            IS_LOWERED.set(ThreadPriorities.lowerOwn(WRITER_NICE));
+            work.run();
+        });
+    }
+
+    /**
+     * Whether this thread may have a low priority, which a thread that it starts would inherit. Any
+     * thread may have started the carrier of a virtual one.
+     */
+    public static boolean isInBackground() {
+        return Thread.currentThread().isVirtual() || IS_LOWERED.get();
+    }
+
+    private static Runnable withSlice(long nanos, Runnable work) {
+        return () -> {
+            var _ = TimeSlices.setOwn(nanos);
+            work.run();
+        };
+    }
+}

@@ -1,0 +1,112 @@
+package dev.plinth.server.threads;
+
+import dev.plinth.server.lifecycle.RunningParts;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+
+/** Creates the pools of threads for work that may block. They end with the member's other parts. */
+public final class ThreadPools {
+    /** How many tasks may wait for a password thread. Further ones are rejected. */
+    public static final int PASSWORDS_WAITING_MAX = 1024;
+
+    private final RunningParts parts;
+    private final int cores;
+    private final String namePrefix;
+
+    public ThreadPools(RunningParts parts, int cores) {
+        this(parts, cores, "");
+    }
+
+    /**
+     * @param namePrefix begins the name of each platform thread
+     */
+    public ThreadPools(RunningParts parts, int cores, String namePrefix) {
+        this.namePrefix = namePrefix;
+        this.parts = parts;
+        this.cores = cores;
+    }
+
+    /** Threads for sending and receiving snapshots, which block on the disk and on the peer. */
+    public ExecutorService transfers() {
+        return ending("transfers", Executors.newCachedThreadPool(patient("transfer-")));
+    }
+
+    /** The same for keyspaces, whose snapshots must give way to the calls of the others. */
+    public ExecutorService backgroundTransfers() {
+        ThreadFactory threads = named("transfer-");
+        return ending(
+                "transfers",
+                Executors.newCachedThreadPool(
+                        work -> threads.newThread(Scheduling.inBackground(work))));
+    }
+
+    /**
+     * Threads for bcrypt and signatures. Limited to half of the cores, to leave room for other work
+     * during logins.
+     */
+    public ExecutorService passwords() {
+        int threads = Math.max(1, cores / 2);
+        return ending(
+                "password threads",
+                new ThreadPoolExecutor(
+                        threads,
+                        threads,
+                        0,
+                        TimeUnit.SECONDS,
+                        new ArrayBlockingQueue<>(PASSWORDS_WAITING_MAX),
+                        patient("password-")));
+    }
+
+    /** Threads for the clients' calls. */
+    public CallThreads calls() {
+        // At least two, so that a single long call does not hold up all others.
+        int threads = Math.max(2, cores);
+        ExecutorService reads =
+                ending("readers", Executors.newFixedThreadPool(threads, named("read-")));
+        ExecutorService deliveries =
+                ending(
+                        "watch delivery",
+                        Executors.newFixedThreadPool(threads, named("watch-delivery-")));
+        ExecutorService background =
+                ending("background calls", Executors.newVirtualThreadPerTaskExecutor());
+        ExecutorService computations =
+                ending(
+                        "computations",
+                        Executors.newFixedThreadPool(
+                                Math.max(2, cores / 2), patient("computation-")));
+        ScheduledThreadPoolExecutor timer =
+                ending(
+                        "timer",
+                        new ScheduledThreadPoolExecutor(
+                                1,
+                                Thread.ofPlatform()
+                                        .daemon()
+                                        .name(namePrefix.concat("timer"))
+                                        .factory()));
+        // Most of its tasks are cancelled long before they are due.
+        timer.setRemoveOnCancelPolicy(true);
+        Semaphore longListsAtOnce = new Semaphore(Math.max(1, cores / 2), true);
+        return new CallThreads(reads, deliveries, longListsAtOnce, background, computations, timer);
+    }
+
+    private <E extends ExecutorService> E ending(String name, E pool) {
+        parts.onClose(name, pool::shutdownNow);
+        return pool;
+    }
+
+    /** For threads with long work, which requests may interrupt. */
+    private ThreadFactory patient(String prefix) {
+        ThreadFactory threads = named(prefix);
+        return work -> threads.newThread(Scheduling.patiently(work));
+    }
+
+    private ThreadFactory named(String prefix) {
+        return Thread.ofPlatform().daemon().name(namePrefix.concat(prefix), 0).factory();
+    }
+}

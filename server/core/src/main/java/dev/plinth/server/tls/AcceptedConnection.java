@@ -1,0 +1,283 @@
+package dev.plinth.server.tls;
+
+import static java.util.stream.Collectors.joining;
+
+import dev.plinth.server.handshake.Fallbacks;
+import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.observability.LineAllowance;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.pem.PemKeys;
+import dev.plinth.server.x509.CertificateNames;
+import dev.plinth.server.x509.RefusedCertificate;
+import dev.plinth.server.x509.RevocationList;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.handler.ssl.SniCompletionEvent;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.netty.util.AttributeKey;
+import io.netty.util.ReferenceCountUtil;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import java.util.ArrayDeque;
+import java.util.concurrent.Executor;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Comes after the TLS handler of an accepted connection. After the handshake, even if it resumed a
+ * session, this checks that the client's certificate is not revoked and matches its address.
+ * Nothing passes before that, not even the event of the handshake. If the connection is rejected,
+ * it logs the reason. Otherwise it leaves the pipeline.
+ */
+final class AcceptedConnection extends ChannelInboundHandlerAdapter {
+    /**
+     * The checks for accepted connections.
+     *
+     * @param endpoint type of listener, for the log
+     * @param revoked null if there is no revocation list
+     * @param matchesAddress whether a certificate's names must match the remote address
+     * @param fallbacks learns the outcome of handshakes
+     * @param lookups runs DNS lookups
+     * @param warnings limits the lines about rejections
+     */
+    record Rules(
+            String endpoint,
+            @Nullable RevocationList revoked,
+            boolean matchesAddress,
+            Fallbacks fallbacks,
+            Executor lookups,
+            LineAllowance warnings,
+            Log log) {}
+
+    static final AttributeKey<RemoteIdentity> IDENTITY =
+            AttributeKey.valueOf(AcceptedConnection.class, "identity");
+
+    private final Rules rules;
+
+    /** Data that arrived before the client was accepted. */
+    private final ArrayDeque<Object> early = new ArrayDeque<>();
+
+    private boolean isAccepted;
+    private boolean isRejected;
+    private boolean mayWorkNextTime;
+
+    AcceptedConnection(Rules rules) {
+        this.rules = rules;
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
+        if (event instanceof SslHandshakeCompletionEvent handshake) {
+            if (handshake.isSuccess()) {
+                rules.fallbacks().succeeded(host(ctx.channel()), engine(ctx.channel()));
+                check(ctx, handshake);
+            } else {
+                // A malformed first message may fail before an engine is chosen.
+                SslHandler tls = ctx.pipeline().get(SslHandler.class);
+                mayWorkNextTime =
+                        tls != null
+                                && rules.fallbacks()
+                                        .failed(
+                                                host(ctx.channel()),
+                                                tls.engine(),
+                                                handshake.cause());
+                reject(ctx, handshake.cause());
+                ctx.fireUserEventTriggered(event);
+            }
+        } else if (!(event instanceof SniCompletionEvent)) {
+            ctx.fireUserEventTriggered(event);
+        }
+    }
+
+    private void check(ChannelHandlerContext ctx, SslHandshakeCompletionEvent handshake) {
+        SSLSession session = session(ctx.channel());
+        Certificate[] chain = chain(session);
+        try {
+            RevocationList revoked = rules.revoked();
+            if (revoked != null) {
+                revoked.check(chain);
+            }
+            X509Certificate leaf =
+                    chain.length == 0 ? null : PemKeys.certificate(chain[0].getEncoded());
+            CertificateNames names = leaf == null ? null : CertificateNames.of(leaf);
+            ctx.channel()
+                    .attr(IDENTITY)
+                    .set(
+                            new RemoteIdentity(
+                                    session,
+                                    names == null ? "" : names.common(),
+                                    ServerName.of(ctx.channel())));
+            if (leaf != null
+                    && names != null
+                    && rules.matchesAddress()
+                    && ctx.channel().remoteAddress() instanceof InetSocketAddress remote) {
+                ctx.channel().config().setAutoRead(false);
+                rules.lookups()
+                        .execute(() -> match(ctx, handshake, leaf, names, remote.getAddress()));
+            } else {
+                accept(ctx, handshake);
+            }
+        } catch (CertificateException e) {
+            reject(ctx, e);
+        }
+    }
+
+    /** Waits for DNS servers, so this must not run on the event loop. */
+    private void match(
+            ChannelHandlerContext ctx,
+            SslHandshakeCompletionEvent handshake,
+            X509Certificate leaf,
+            CertificateNames names,
+            InetAddress remote) {
+        boolean fits =
+                new AddressMatch(names.hosts(), names.addresses())
+                        .fits(remote, ReverseNames.SYSTEM);
+        ctx.executor()
+                .execute(() -> {
+                    if (!ctx.channel().isActive()) {
+                        return;
+                    }
+                    if (fits) {
+                        ctx.channel().config().setAutoRead(true);
+                        accept(ctx, handshake);
+                    } else {
+                        reject(ctx, new RefusedCertificate(mismatch(names, remote), leaf));
+                    }
+                });
+    }
+
+    private static String mismatch(CertificateNames names, InetAddress remote) {
+        String addresses =
+                names.addresses().stream().map(InetAddress::getHostAddress).collect(joining(", "));
+        return names.hosts().isEmpty()
+                ? "x509: certificate is valid for %s, not %s"
+                        .formatted(addresses, remote.getHostAddress())
+                : "tls: \"%s\" does not match any of DNSNames %s or IP addresses [%s]"
+                        .formatted(remote.getHostAddress(), names.hosts(), addresses);
+    }
+
+    /** The next handlers start with the event, and may then decide themselves when to read. */
+    private void accept(ChannelHandlerContext ctx, SslHandshakeCompletionEvent handshake) {
+        isAccepted = true;
+        ctx.fireUserEventTriggered(handshake);
+        boolean hasEarly = !early.isEmpty();
+        while (!early.isEmpty()) {
+            ctx.fireChannelRead(early.remove());
+        }
+        if (hasEarly) {
+            ctx.fireChannelReadComplete();
+        }
+        if (!ctx.isRemoved()) {
+            ctx.pipeline().remove(this);
+        }
+    }
+
+    private void reject(ChannelHandlerContext ctx, Throwable cause) {
+        isRejected = true;
+        dropEarly();
+        if (isEndOfInput(cause)) {
+            rules.log()
+                    .debug(
+                            "rejected connection on " + rules.endpoint() + " endpoint",
+                            "remote-addr",
+                            address(ctx.channel()),
+                            "error",
+                            "EOF");
+        } else if (rules.warnings().take()) {
+            rules.log()
+                    .warn(
+                            "rejected connection on " + rules.endpoint() + " endpoint",
+                            "remote-addr",
+                            address(ctx.channel()),
+                            "server-name",
+                            ServerName.of(ctx.channel()),
+                            "error",
+                            Reasons.ofHandshake(cause)
+                                    + (mayWorkNextTime
+                                            ? "; its next connection gets the JDK's TLS engine, which takes more kinds of certificate"
+                                            : ""));
+        }
+        var _ = ctx.close();
+    }
+
+    /** Whether the client has just disconnected, as health checks of load balancers do. */
+    private static boolean isEndOfInput(Throwable cause) {
+        return cause instanceof IOException && !(cause instanceof SSLException);
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext ctx, Object message) {
+        if (isAccepted) {
+            ctx.fireChannelRead(message);
+        } else if (isRejected) {
+            ReferenceCountUtil.release(message);
+        } else {
+            early.add(message);
+        }
+    }
+
+    @Override
+    public void channelReadComplete(ChannelHandlerContext ctx) {
+        if (isAccepted) {
+            ctx.fireChannelReadComplete();
+        }
+    }
+
+    /** A failed handshake is reported through its event, so later exceptions do not matter. */
+    @Override
+    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+        if (isAccepted) {
+            ctx.fireExceptionCaught(cause);
+        } else {
+            var _ = ctx.close();
+        }
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext ctx) {
+        dropEarly();
+    }
+
+    private void dropEarly() {
+        early.forEach(ReferenceCountUtil::release);
+        early.clear();
+    }
+
+    private static String address(Channel channel) {
+        return channel.remoteAddress() instanceof InetSocketAddress remote
+                ? remote.getAddress().getHostAddress() + ":" + remote.getPort()
+                : String.valueOf(channel.remoteAddress());
+    }
+
+    /** The remote address without its port. All clients of a Unix socket have the same. */
+    static String host(Channel channel) {
+        return channel.remoteAddress() instanceof InetSocketAddress remote
+                ? remote.getAddress().getHostAddress()
+                : "";
+    }
+
+    private static SSLEngine engine(Channel channel) {
+        return channel.pipeline().get(SslHandler.class).engine();
+    }
+
+    private static SSLSession session(Channel channel) {
+        return engine(channel).getSession();
+    }
+
+    private static Certificate[] chain(SSLSession session) {
+        try {
+            return session.getPeerCertificates();
+        } catch (SSLPeerUnverifiedException _) {
+            return new Certificate[0];
+        }
+    }
+}

@@ -1,0 +1,56 @@
+package dev.plinth.server.tls;
+
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+
+/** Whether a certificate is for the address from which a connection comes. */
+record AddressMatch(List<String> hosts, List<InetAddress> addresses) {
+    private static String withoutRoot(String host) {
+        String lower = host.toLowerCase(Locale.ROOT);
+        return lower.endsWith(".") ? lower.substring(0, lower.length() - 1) : lower;
+    }
+
+    /**
+     * Whether the certificate matches the client's address. One without names matches any address.
+     * This does DNS lookups, so it blocks. As in etcd, a star stands for any number of labels here.
+     */
+    boolean fits(InetAddress remote, ReverseNames names) {
+        if (addresses.isEmpty() && hosts.isEmpty()) {
+            return true;
+        }
+        if (addresses.contains(remote)) {
+            return true;
+        }
+        return !hosts.isEmpty()
+                && (coversName(names.first(remote))
+                        || hosts.stream().anyMatch(host -> resolvesTo(host, remote))
+                        || names.all(remote).stream().anyMatch(this::coversName));
+    }
+
+    private boolean coversName(String found) {
+        String name = withoutRoot(found);
+        for (String host : hosts) {
+            String pattern = withoutRoot(host);
+            if (pattern.startsWith("*.")
+                    ? name.endsWith(pattern.substring(1))
+                    : name.equals(pattern)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static boolean resolvesTo(String host, InetAddress remote) {
+        if (host.startsWith("*.")) {
+            return false;
+        }
+        try {
+            return Arrays.asList(InetAddress.getAllByName(host)).contains(remote);
+        } catch (UnknownHostException _) {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,171 @@
+package dev.plinth.server.tls;
+
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.config.TlsSettings;
+import dev.plinth.server.handshake.TlsProfile;
+import dev.plinth.server.handshake.TlsSide;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.x509.Authorities;
+import dev.plinth.server.x509.CertificateNames;
+import dev.plinth.server.x509.Identity;
+import dev.plinth.server.x509.Purpose;
+import dev.plinth.server.x509.RefusedCertificate;
+import dev.plinth.server.x509.RevocationList;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.cert.Certificate;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Finds what is wrong with a member's TLS files, by the code that the member runs. */
+public final class CertificateAudit {
+    /** How serious a finding is. */
+    public enum Level {
+        OK,
+        WARNING,
+        ERROR
+    }
+
+    /**
+     * One result.
+     *
+     * @param use the connections that it is about
+     */
+    public record Finding(Level level, String use, String text) {}
+
+    private interface Check {
+        void run() throws GeneralSecurityException;
+    }
+
+    private static final Duration SOON = Duration.ofDays(30);
+
+    private final InstantSource clock;
+    private final Log log;
+    private final List<Finding> findings = new ArrayList<>();
+
+    private CertificateAudit(InstantSource clock, Log log) {
+        this.clock = clock;
+        this.log = log;
+    }
+
+    /** Reads the files, and opens no connection. Empty if the member has no TLS files. */
+    public static List<Finding> of(ServerConfig config, InstantSource clock, Log log) {
+        CertificateAudit audit = new CertificateAudit(clock, log);
+        TlsSettings peers = config.peers().tls();
+        audit.check(
+                "client port",
+                config.clients().tls(),
+                Purpose.SERVER,
+                config.cluster().advertiseClient());
+        audit.check("peer port", peers, Purpose.SERVER, config.cluster().advertisePeer());
+        audit.check("calls to peers", peers, Purpose.CLIENT, List.of());
+        return List.copyOf(audit.findings);
+    }
+
+    private void check(String use, TlsSettings settings, Purpose role, List<ListenUrl> advertised) {
+        try {
+            TlsProfile profile =
+                    role == Purpose.SERVER
+                            ? TlsProfiles.listening(settings, ServerTls.HTTP)
+                            : TlsProfiles.dialing(settings);
+            TlsSide side = LoggedRenewals.open(profile, clock, log);
+            Identity own = side.identity();
+            int before = findings.size();
+            if (own != null) {
+                checkOwn(use, settings, side, own);
+                for (ListenUrl url : advertised) {
+                    if (url.isSecure() && !url.isUnix()) {
+                        attempt(
+                                use,
+                                own,
+                                () -> CertificateNames.requireHost(own.certificate(), url.host()));
+                    }
+                }
+                checkPeerName(use, settings, profile, own);
+                if (findings.size() == before) {
+                    findings.add(
+                            new Finding(
+                                    Level.OK,
+                                    use,
+                                    own + " is valid until " + end(own.certificate())));
+                }
+            }
+            Authorities trusted = side.authorities();
+            if (trusted.file() != null && role == Purpose.SERVER) {
+                warnOfExpiry(use, trusted.file(), trusted.certificates());
+            }
+        } catch (TlsException e) {
+            findings.add(new Finding(Level.ERROR, use, String.valueOf(e.getMessage())));
+        }
+    }
+
+    private void checkOwn(String use, TlsSettings settings, TlsSide side, Identity own) {
+        attempt(use, own, () -> side.tryOut(own));
+        RefusedCertificate flaw = side.flaw(own);
+        if (flaw == null) {
+            warnOfExpiry(use, own.file(), own.chain());
+        } else {
+            findings.add(new Finding(Level.ERROR, use, own.file() + ": " + flaw.getMessage()));
+        }
+        Path revoked = settings.revoked();
+        if (revoked != null) {
+            // Only peers show their certificates to somebody who has this list.
+            List<X509Certificate> shown = settings.isForPeers() ? own.chain() : List.of();
+            attempt(
+                    use,
+                    own,
+                    () -> new RevocationList(revoked).check(shown.toArray(Certificate[]::new)));
+        }
+    }
+
+    /** Peers usually have the same flags, so they allow the names that this member allows. */
+    private void checkPeerName(String use, TlsSettings settings, TlsProfile profile, Identity own) {
+        TlsProfile.Trust trust = profile.trust();
+        if (settings.isForPeers() && trust != null) {
+            attempt(
+                    use,
+                    own,
+                    () -> {
+                        if (!trust.allows(CertificateNames.of(own.certificate()))) {
+                            throw new RefusedCertificate(trust.demand(), own.certificate());
+                        }
+                    });
+        }
+    }
+
+    private void attempt(String use, Identity own, Check check) {
+        try {
+            check.run();
+        } catch (GeneralSecurityException e) {
+            findings.add(new Finding(Level.ERROR, use, own.file() + ": " + e.getMessage()));
+        }
+    }
+
+    private void warnOfExpiry(String use, Path file, List<X509Certificate> all) {
+        Instant now = clock.instant();
+        for (X509Certificate one : all) {
+            if (end(one).isBefore(now.plus(SOON))) {
+                String verb = end(one).isBefore(now) ? "expired" : "expires";
+                findings.add(
+                        new Finding(
+                                Level.WARNING,
+                                use,
+                                "%s in %s %s at %s"
+                                        .formatted(
+                                                CertificateNames.subject(one),
+                                                file,
+                                                verb,
+                                                end(one))));
+            }
+        }
+    }
+
+    private static Instant end(X509Certificate certificate) {
+        return certificate.getNotAfter().toInstant();
+    }
+}

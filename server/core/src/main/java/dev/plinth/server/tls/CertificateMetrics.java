@@ -1,0 +1,58 @@
+package dev.plinth.server.tls;
+
+import dev.plinth.server.handshake.TlsSide;
+import dev.plinth.server.observability.Metrics;
+import dev.plinth.server.x509.Authorities;
+import dev.plinth.server.x509.Identity;
+import java.nio.file.Path;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Tells when the certificates expire that are in use, which may not be those in the files. */
+public final class CertificateMetrics {
+    private static final double SECONDS_PER_DAY = 24 * 60 * 60;
+
+    private CertificateMetrics() {}
+
+    /** Each scrape looks at the files, like a new connection. */
+    public static void register(Metrics metrics, List<TlsSide> sides, InstantSource clock) {
+        metrics.gauges(
+                "plinth_certificate_expiry_days",
+                "Days until a certificate or a CA in use expires; negative if it has.",
+                List.of("file", "subject", "serial"),
+                () -> {
+                    Map<List<String>, Double> days = new LinkedHashMap<>();
+                    for (TlsSide side : sides) {
+                        Identity own = side.identity();
+                        if (own != null) {
+                            add(days, own.file(), own.chain(), clock);
+                        }
+                        Authorities trusted = side.authorities();
+                        if (trusted.file() != null) {
+                            add(days, trusted.file(), trusted.certificates(), clock);
+                        }
+                    }
+                    return days;
+                });
+    }
+
+    private static void add(
+            Map<List<String>, Double> days,
+            Path file,
+            List<X509Certificate> all,
+            InstantSource clock) {
+        for (X509Certificate one : all) {
+            Duration left = Duration.between(clock.instant(), one.getNotAfter().toInstant());
+            days.put(
+                    List.of(
+                            file.toString(),
+                            one.getSubjectX500Principal().getName(),
+                            one.getSerialNumber().toString(16)),
+                    left.toSeconds() / SECONDS_PER_DAY);
+        }
+    }
+}

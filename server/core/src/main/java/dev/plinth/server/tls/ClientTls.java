@@ -1,0 +1,52 @@
+package dev.plinth.server.tls;
+
+import dev.plinth.server.config.TlsSettings;
+import dev.plinth.server.handshake.Dialer;
+import dev.plinth.server.handshake.TlsSide;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.wire.ShortRecords;
+import io.netty.channel.Channel;
+import io.netty.handler.ssl.SslHandler;
+import java.time.InstantSource;
+import javax.net.ssl.SSLException;
+
+/** TLS for connections that this member opens. Thread-safe. */
+public final class ClientTls {
+    private final Dialer dialer;
+
+    private ClientTls(Dialer dialer) {
+        this.dialer = dialer;
+    }
+
+    /**
+     * Reads the files.
+     *
+     * @throws TlsException if the settings are contradictory or a file is unusable
+     */
+    public static ClientTls open(TlsSettings settings, InstantSource clock, Log log)
+            throws TlsException {
+        TlsSide side = LoggedRenewals.open(TlsProfiles.dialing(settings), clock, log);
+        try {
+            return new ClientTls(
+                    new Dialer(side, why -> log.warn("cannot connect to a peer", "error", why)));
+        } catch (SSLException e) {
+            throw new TlsException("TLS cannot be set up: " + e.getMessage(), e);
+        }
+    }
+
+    /** The files and settings. */
+    public TlsSide side() {
+        return dialer.side();
+    }
+
+    /**
+     * Adds TLS at the end of a connection's pipeline.
+     *
+     * @param host the host that we connect to; its certificate must contain this name
+     */
+    public void secure(Channel connection, String host, int port) {
+        SslHandler handler = dialer.newHandler(connection.alloc(), host, port);
+        handler.setHandshakeTimeoutMillis(ServerTls.HANDSHAKE_MILLIS);
+        ShortRecords.addAround(handler, dialer.watch(connection).pipeline());
+    }
+}

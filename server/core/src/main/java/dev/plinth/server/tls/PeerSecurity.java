@@ -1,0 +1,111 @@
+package dev.plinth.server.tls;
+
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.config.TlsSettings;
+import dev.plinth.server.handshake.TlsSide;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
+import java.time.InstantSource;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * TLS between members. Created at start, so that unusable files prevent the start.
+ *
+ * @param listening for peer URLs; null if none uses TLS
+ * @param dialing for connections to other members' https URLs; null if there are no settings, and
+ *     then we do not connect to such URLs
+ */
+public record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls dialing) {
+    /** Members do not negotiate a protocol with ALPN. */
+    private static final List<String> NO_PROTOCOLS = List.of();
+
+    /**
+     * Reads the files, or generates a certificate if requested.
+     *
+     * @param lookups runs the DNS lookups for checking other members' certificates
+     * @throws StartException if a URL uses TLS and there is no usable certificate
+     */
+    public static PeerSecurity open(
+            ServerConfig config,
+            InstantSource clock,
+            RandomGenerator random,
+            Executor lookups,
+            Log log)
+            throws StartException {
+        List<ListenUrl> urls = config.listeners().peer();
+        TlsSettings given = config.peers().tls();
+        warnOfIgnored(given, urls, log);
+        if (config.peers().asksForAutoTls() && !given.isAutomatic()) {
+            log.warn("ignoring peer auto TLS since certs given");
+        }
+        boolean isListening = urls.stream().anyMatch(ListenUrl::isSecure);
+        boolean isDialing =
+                isListening
+                        || given.isAutomatic()
+                        || given.hasCertificate()
+                        || given.authorities() != null
+                        || given.dialCertificate() != null
+                        || config.cluster().advertisePeer().stream().anyMatch(ListenUrl::isSecure);
+        try {
+            TlsSettings settings =
+                    isListening
+                            ? MadeCertificate.complete(
+                                    given,
+                                    config.identity().dataDir().resolve("fixtures").resolve("peer"),
+                                    hosts(urls),
+                                    clock.instant(),
+                                    random,
+                                    log)
+                            : given;
+            return new PeerSecurity(
+                    isListening
+                            ? ServerTls.open(settings, "peer", NO_PROTOCOLS, lookups, clock, log)
+                            : null,
+                    isDialing ? ClientTls.open(settings, clock, log) : null);
+        } catch (TlsException e) {
+            throw new StartException(String.valueOf(e.getMessage()), e);
+        }
+    }
+
+    /** The certificates and CAs in use. */
+    public Stream<TlsSide> sides() {
+        return Stream.concat(
+                Stream.ofNullable(listening).map(ServerTls::side),
+                Stream.ofNullable(dialing).map(ClientTls::side));
+    }
+
+    private static List<String> hosts(List<ListenUrl> urls) {
+        Set<String> hosts = new LinkedHashSet<>();
+        urls.forEach(url -> hosts.add(url.host()));
+        return List.copyOf(hosts);
+    }
+
+    private static void warnOfIgnored(TlsSettings given, List<ListenUrl> urls, Log log) {
+        for (ListenUrl url : urls) {
+            if (url.isSecure()) {
+                continue;
+            }
+            if (given.hasCertificate()) {
+                log.warn(
+                        "scheme is HTTP while key and cert files are present; ignoring key and"
+                                + " cert files",
+                        "peer-url",
+                        url.text());
+            }
+            if (given.demandsCertificate()) {
+                log.warn(
+                        "scheme is HTTP while --peer-client-cert-auth is enabled; ignoring client"
+                                + " cert auth for this URL",
+                        "peer-url",
+                        url.text());
+            }
+        }
+    }
+}

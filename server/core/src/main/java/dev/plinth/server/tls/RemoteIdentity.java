@@ -1,0 +1,18 @@
+package dev.plinth.server.tls;
+
+import io.netty.channel.Channel;
+import javax.net.ssl.SSLSession;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The client of an accepted connection.
+ *
+ * @param commonName common name in the client's certificate; empty if it sent none
+ * @param serverName the name that a client has asked for, in lower case; empty if it sent none
+ */
+public record RemoteIdentity(SSLSession session, String commonName, String serverName) {
+    /** The client of a connection; null without TLS. */
+    public static @Nullable RemoteIdentity of(Channel channel) {
+        return channel.attr(AcceptedConnection.IDENTITY).get();
+    }
+}

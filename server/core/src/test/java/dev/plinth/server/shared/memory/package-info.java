@@ -1,5 +1,0 @@
-/** Tests of the memory's plan and pools. */
-@NullMarked
-package dev.plinth.server.shared.memory;
-
-import org.jspecify.annotations.NullMarked;

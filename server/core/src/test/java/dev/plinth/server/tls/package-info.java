@@ -1,0 +1,5 @@
+/** Tests of TLS. */
+@NullMarked
+package dev.plinth.server.tls;
+
+import org.jspecify.annotations.NullMarked;
