@@ -15,7 +15,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-features</artifactId>
+      <artifactId>plinth-server-diagnostics</artifactId>
       <version>${project.version}</version>
     </dependency>
     <dependency>

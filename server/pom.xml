@@ -20,14 +20,17 @@
     <module>client</module>
     <module>transport</module>
     <module>core</module>
-    <module>features</module>
+    <module>audit</module>
+    <module>backup</module>
+    <module>diagnostics</module>
     <module>steward</module>
     <module>keyspaces</module>
     <module>simulator</module>
-    <module>backup</module>
+    <module>backup-libraries</module>
     <module>tools</module>
     <module>proxy</module>
     <module>lab</module>
+    <module>deprecated/features</module>
     <module>testing</module>
   </modules>
 

@@ -9,72 +9,42 @@
     <version>${revision}</version>
   </parent>
 
-  <!-- This module and its libraries go to lib/backup. They are on no class path until a backup needs them. -->
-  <artifactId>plinth-backup</artifactId>
-  <name>Plinth backup: zstd, encryption and S3</name>
+  <artifactId>plinth-server-backup</artifactId>
+  <name>Plinth backup: continuous backup and restore</name>
 
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-features</artifactId>
+      <artifactId>plinth-server-core</artifactId>
       <version>${project.version}</version>
     </dependency>
     <dependency>
-      <groupId>io.airlift</groupId>
-      <artifactId>aircompressor</artifactId>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-core</artifactId>
+      <version>${project.version}</version>
+      <type>test-jar</type>
+      <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>com.google.crypto.tink</groupId>
-      <artifactId>tink</artifactId>
-    </dependency>
-    <!-- The JDK's HTTP client is enough for the few requests of a backup. -->
-    <dependency>
-      <groupId>software.amazon.awssdk</groupId>
-      <artifactId>s3</artifactId>
-      <exclusions>
-        <exclusion>
-          <groupId>software.amazon.awssdk</groupId>
-          <artifactId>apache-client</artifactId>
-        </exclusion>
-        <exclusion>
-          <groupId>software.amazon.awssdk</groupId>
-          <artifactId>apache5-client</artifactId>
-        </exclusion>
-        <exclusion>
-          <groupId>software.amazon.awssdk</groupId>
-          <artifactId>netty-nio-client</artifactId>
-        </exclusion>
-      </exclusions>
-    </dependency>
-    <dependency>
-      <groupId>software.amazon.awssdk</groupId>
-      <artifactId>url-connection-client</artifactId>
-    </dependency>
-    <!-- Without a logger, the S3 client prints a warning. Its failures reach our log as exceptions. -->
-    <dependency>
-      <groupId>org.slf4j</groupId>
-      <artifactId>slf4j-nop</artifactId>
-      <scope>runtime</scope>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-walio</artifactId>
+      <version>${project.version}</version>
+      <type>test-jar</type>
+      <scope>test</scope>
     </dependency>
   </dependencies>
 
   <build>
     <plugins>
+      <!-- The simulator and the tools' tests use a backup target in memory. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
+        <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
-            <id>dist-libraries</id>
-            <phase>package</phase>
             <goals>
-              <goal>copy-dependencies</goal>
+              <goal>test-jar</goal>
             </goals>
-            <configuration>
-              <includeScope>runtime</includeScope>
-              <includeGroupIds>io.airlift,com.google.crypto.tink,software.amazon,org.reactivestreams,org.slf4j</includeGroupIds>
-              <outputDirectory>${maven.multiModuleProjectDirectory}/target/dist/lib/backup</outputDirectory>
-            </configuration>
           </execution>
         </executions>
       </plugin>
@@ -89,7 +59,7 @@
               <goal>copy-resources</goal>
             </goals>
             <configuration>
-              <outputDirectory>${maven.multiModuleProjectDirectory}/target/dist/lib/backup</outputDirectory>
+              <outputDirectory>${maven.multiModuleProjectDirectory}/target/dist/lib/classpath</outputDirectory>
               <overwrite>true</overwrite>
               <resources>
                 <resource>

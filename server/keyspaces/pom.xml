@@ -20,7 +20,18 @@
     </dependency>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-features</artifactId>
+      <artifactId>plinth-server-audit</artifactId>
+      <version>${project.version}</version>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-backup</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-diagnostics</artifactId>
       <version>${project.version}</version>
     </dependency>
     <dependency>
@@ -52,13 +63,6 @@
     <dependency>
       <groupId>dev.plinth</groupId>
       <artifactId>plinth-pagestore</artifactId>
-      <version>${project.version}</version>
-      <type>test-jar</type>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-features</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
       <scope>test</scope>

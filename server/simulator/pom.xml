@@ -15,7 +15,19 @@
   <dependencies>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-features</artifactId>
+      <artifactId>plinth-server-audit</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-backup</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-diagnostics</artifactId>
       <version>${project.version}</version>
       <scope>test</scope>
     </dependency>
@@ -40,7 +52,7 @@
     </dependency>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-features</artifactId>
+      <artifactId>plinth-server-backup</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
       <scope>test</scope>

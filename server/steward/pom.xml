@@ -46,10 +46,22 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
-    <!-- The process tests need its jar in target/dist. -->
+    <!-- The process tests need their jars in target/dist. -->
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-features</artifactId>
+      <artifactId>plinth-server-audit</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-backup</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-diagnostics</artifactId>
       <version>${project.version}</version>
       <scope>test</scope>
     </dependency>

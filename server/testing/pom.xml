@@ -31,7 +31,19 @@
     </dependency>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-features</artifactId>
+      <artifactId>plinth-server-audit</artifactId>
+      <version>${project.version}</version>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-backup</artifactId>
+      <version>${project.version}</version>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-diagnostics</artifactId>
       <version>${project.version}</version>
       <scope>runtime</scope>
     </dependency>
@@ -65,6 +77,13 @@
       <artifactId>plinth-walio</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <!-- Whoever installs this module with -am also gets the deprecated artifacts, which older projects may name. -->
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-features</artifactId>
+      <version>${project.version}</version>
       <scope>test</scope>
     </dependency>
     <!-- etcd's Java client. Tests check that it works with Plinth. The parent POM forbids any other use. -->

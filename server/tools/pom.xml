@@ -20,7 +20,12 @@
     </dependency>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-features</artifactId>
+      <artifactId>plinth-server-backup</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-diagnostics</artifactId>
       <version>${project.version}</version>
     </dependency>
     <dependency>
@@ -89,7 +94,7 @@
     </dependency>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-features</artifactId>
+      <artifactId>plinth-server-backup</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
       <scope>test</scope>

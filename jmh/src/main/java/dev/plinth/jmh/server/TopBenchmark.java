@@ -7,7 +7,7 @@ import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.activity.EndedCall;
 import dev.plinth.server.clients.activity.Origin;
-import dev.plinth.server.insight.TrafficRecorder;
+import dev.plinth.server.diagnostics.TrafficRecorder;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.SinkLoggerFinder;
 import dev.plinth.server.rpc.Call;

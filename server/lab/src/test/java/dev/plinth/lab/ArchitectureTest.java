@@ -216,7 +216,7 @@ class ArchitectureTest {
                         "dev.plinth.server.training",
                         "dev.plinth.server.audit",
                         "dev.plinth.server.backup..",
-                        "dev.plinth.server.insight..")
+                        "dev.plinth.server.diagnostics..")
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage(above.toArray(String[]::new))

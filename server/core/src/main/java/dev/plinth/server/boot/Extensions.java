@@ -46,10 +46,9 @@ final class Extensions implements MemberExtension {
                 all.add(made);
             }
         }
-        String features = "plinth-server-features";
         String steward = "plinth-steward";
-        require(config.clients().auditLog() != null, "--audit-log", features, modules);
-        require(config.backup().isOn(), "--backup-url", features, modules);
+        require(config.clients().auditLog() != null, "--audit-log", "plinth-server-audit", modules);
+        require(config.backup().isOn(), "--backup-url", "plinth-server-backup", modules);
         require(config.steward().hasAutopilot(), "--autopilot", steward, modules);
         require(config.steward().repairsItself(), "--auto-repair", steward, modules);
         require(config.steward().isPod(), "--stateful-set", steward, modules);

@@ -3,8 +3,8 @@ package dev.plinth.keyspaces.admin;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Policy;
-import dev.plinth.server.insight.Diagnosis;
-import dev.plinth.server.insight.Diagnosis.Severity;
+import dev.plinth.server.diagnostics.Diagnosis;
+import dev.plinth.server.diagnostics.Diagnosis.Severity;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -13,7 +13,7 @@ import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.config.ListenUrl;
-import dev.plinth.server.insight.Amounts;
+import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.replication.maintenance.OwnProposals;
 import dev.plinth.server.state.cluster.ClusterMember;

@@ -2,7 +2,7 @@ package dev.plinth.keyspaces.admin;
 
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
-import dev.plinth.server.insight.Diagnosis;
+import dev.plinth.server.diagnostics.Diagnosis;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;

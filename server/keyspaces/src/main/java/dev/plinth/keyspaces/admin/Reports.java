@@ -8,7 +8,7 @@ import dev.plinth.keyspaces.local.KeyspaceObstacles;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.call.MemberState;
-import dev.plinth.server.insight.Diagnosis;
+import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.cluster.MemberIds;

@@ -3,7 +3,7 @@ package dev.plinth.keyspaces.admin;
 import com.google.protobuf.StringValue;
 import dev.plinth.keyspaces.memory.DiskReserve;
 import dev.plinth.mvcc.backend.BackendSnapshot;
-import dev.plinth.server.insight.Amounts;
+import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.snapshot.SavedSnapshot;

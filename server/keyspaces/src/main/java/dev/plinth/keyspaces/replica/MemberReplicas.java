@@ -17,7 +17,7 @@ import dev.plinth.server.clients.call.SlowCalls;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.insight.InsightProvider;
+import dev.plinth.server.diagnostics.InsightProvider;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.memory.MemoryShare.Kind;

@@ -7,7 +7,7 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.keyspaces.catalog.Policy.Decision;
-import dev.plinth.server.insight.Diagnosis;
+import dev.plinth.server.diagnostics.Diagnosis;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;

@@ -3,7 +3,7 @@ package dev.plinth.keyspaces.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.boot.WholeMember;
-import dev.plinth.server.insight.Diagnosis;
+import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.testing.TestAuthority;
 import java.nio.file.Path;
 import java.util.List;

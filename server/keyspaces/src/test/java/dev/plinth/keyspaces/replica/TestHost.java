@@ -18,7 +18,7 @@ import dev.plinth.server.config.ConfigRules;
 import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.insight.InsightProvider;
+import dev.plinth.server.diagnostics.InsightProvider;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.memory.MemoryShare;

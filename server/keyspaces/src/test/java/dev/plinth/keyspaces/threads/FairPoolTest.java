@@ -3,7 +3,7 @@ package dev.plinth.keyspaces.threads;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.server.insight.latency.SlowCallReport.Share;
+import dev.plinth.server.diagnostics.latency.SlowCallReport.Share;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,6 +2,8 @@ package dev.plinth.lab.torture;
 
 import dev.plinth.client.CallOptions;
 import dev.plinth.client.PlinthClient;
+import dev.plinth.lab.torture.automation.AutopilotCheck;
+import dev.plinth.lab.torture.automation.BackupCheck;
 import dev.plinth.lab.torture.availability.Connectivity;
 import dev.plinth.lab.torture.availability.Probe;
 import dev.plinth.lab.torture.availability.Prober;
@@ -24,8 +26,6 @@ import dev.plinth.lab.torture.traffic.Housekeeper;
 import dev.plinth.lab.torture.traffic.Traffic;
 import dev.plinth.lab.torture.traffic.TrafficContext;
 import dev.plinth.lab.torture.traffic.TrafficKind;
-import dev.plinth.lab.torture.upkeep.AutopilotCheck;
-import dev.plinth.lab.torture.upkeep.BackupCheck;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

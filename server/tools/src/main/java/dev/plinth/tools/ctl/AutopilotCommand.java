@@ -4,7 +4,7 @@ import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.insight.AutopilotControl;
+import dev.plinth.tools.diagnostics.AutopilotControl;
 
 /** Declares {@code autopilot}. Every start of the tool runs this, so it has no lambdas. */
 record AutopilotCommand(CtlContext context) implements Command.Action {

@@ -6,7 +6,7 @@ import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.ClientSettings;
-import dev.plinth.tools.insight.BackupControl;
+import dev.plinth.tools.diagnostics.BackupControl;
 import dev.plinth.tools.keyspace.KeyspaceBackups;
 
 /** Declares {@code backup}. Every start of the tool runs this, so it has no lambdas. */

@@ -18,7 +18,7 @@ import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.insight.MainStoreNote;
+import dev.plinth.tools.diagnostics.MainStoreNote;
 import dev.plinth.tools.print.EndpointHash;
 import dev.plinth.tools.print.EndpointHealth;
 import dev.plinth.tools.print.EndpointStatus;

@@ -1,6 +1,6 @@
 package dev.plinth.tools.ctl;
 
-import dev.plinth.server.insight.InsightRequest;
+import dev.plinth.server.diagnostics.InsightRequest;
 import dev.plinth.tools.cli.ArgumentCount;
 import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.CommandFailure;
@@ -8,10 +8,10 @@ import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.ClientSettings;
-import dev.plinth.tools.insight.Doctor;
-import dev.plinth.tools.insight.Du;
-import dev.plinth.tools.insight.LocalConsole;
-import dev.plinth.tools.insight.Top;
+import dev.plinth.tools.diagnostics.Doctor;
+import dev.plinth.tools.diagnostics.Du;
+import dev.plinth.tools.diagnostics.LocalConsole;
+import dev.plinth.tools.diagnostics.Top;
 import dev.plinth.tools.text.Console;
 
 /**

@@ -19,7 +19,7 @@ import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.insight.MainStoreNote;
+import dev.plinth.tools.diagnostics.MainStoreNote;
 import io.grpc.Deadline;
 import java.util.List;
 import java.util.Locale;

@@ -7,7 +7,7 @@ import dev.plinth.keyspaces.admin.MemberReport.Detail;
 import dev.plinth.keyspaces.admin.Outcome;
 import dev.plinth.keyspaces.admin.ReplicaReport;
 import dev.plinth.keyspaces.catalog.Address;
-import dev.plinth.server.insight.Amounts;
+import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.tools.client.CallFailure;
 import java.util.List;
 

@@ -19,7 +19,7 @@ import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.insight.Layout;
+import dev.plinth.tools.diagnostics.Layout;
 import dev.plinth.tools.keyspace.Members.Response;
 import dev.plinth.tools.keyspace.Members.Survey;
 import dev.plinth.tools.util.PreparedSnapshot;

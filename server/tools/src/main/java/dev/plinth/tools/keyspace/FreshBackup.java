@@ -8,7 +8,7 @@ import dev.plinth.server.backup.BackupStatus;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.insight.Layout;
+import dev.plinth.tools.diagnostics.Layout;
 import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import java.util.concurrent.TimeUnit;

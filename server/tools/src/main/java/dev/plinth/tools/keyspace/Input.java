@@ -5,7 +5,7 @@ import dev.plinth.keyspaces.catalog.Policy.Decision;
 import dev.plinth.server.config.GoDuration;
 import dev.plinth.tools.cli.CommandFailure;
 import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.insight.Layout;
+import dev.plinth.tools.diagnostics.Layout;
 import java.math.BigDecimal;
 import java.net.IDN;
 import java.util.ArrayList;

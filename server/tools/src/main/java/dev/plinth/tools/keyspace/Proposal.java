@@ -8,7 +8,7 @@ import dev.plinth.keyspaces.admin.Outcome;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
-import dev.plinth.tools.insight.Questions;
+import dev.plinth.tools.diagnostics.Questions;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import java.io.IOException;

@@ -8,7 +8,7 @@ import dev.plinth.keyspaces.admin.Transfer;
 import dev.plinth.keyspaces.admin.Transfer.Action;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.tools.client.CallFailure;
-import dev.plinth.tools.insight.Questions;
+import dev.plinth.tools.diagnostics.Questions;
 import dev.plinth.tools.text.WorkProgress;
 import io.grpc.Status;
 import java.io.IOException;

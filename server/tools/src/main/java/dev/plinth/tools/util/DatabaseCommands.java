@@ -16,7 +16,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.insight.MainStoreNote;
+import dev.plinth.tools.diagnostics.MainStoreNote;
 import dev.plinth.tools.text.FileErrors;
 import dev.plinth.tools.text.WorkProgress;
 import java.io.IOException;

@@ -13,7 +13,7 @@ import dev.plinth.tools.cli.GoNumbers;
 import dev.plinth.tools.cli.GoText;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.insight.MainStoreNote;
+import dev.plinth.tools.diagnostics.MainStoreNote;
 import dev.plinth.tools.text.WorkProgress;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

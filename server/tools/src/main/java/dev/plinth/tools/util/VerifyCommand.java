@@ -11,7 +11,7 @@ import dev.plinth.tools.cli.Command;
 import dev.plinth.tools.cli.Flag;
 import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.insight.MainStoreNote;
+import dev.plinth.tools.diagnostics.MainStoreNote;
 import dev.plinth.walio.LogState;
 import dev.plinth.walio.Replay;
 import java.io.IOException;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.LoopbackPorts;
-import dev.plinth.tools.insight.Ctl;
+import dev.plinth.tools.diagnostics.Ctl;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -15,7 +15,7 @@ import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.harness.ServerProcess;
-import dev.plinth.tools.insight.Ctl;
+import dev.plinth.tools.diagnostics.Ctl;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.BlockingClientCall;

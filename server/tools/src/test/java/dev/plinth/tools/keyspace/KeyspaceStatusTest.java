@@ -9,7 +9,7 @@ import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.steward.survey.AutopilotStatus;
-import dev.plinth.tools.insight.Ctl;
+import dev.plinth.tools.diagnostics.Ctl;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.tools.ctl.CtlTool;
-import dev.plinth.tools.insight.Ctl;
+import dev.plinth.tools.diagnostics.Ctl;
 import dev.plinth.tools.text.Console;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;

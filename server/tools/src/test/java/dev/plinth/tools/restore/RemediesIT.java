@@ -6,7 +6,7 @@ import static dev.plinth.tools.restore.Site.found;
 import static dev.plinth.tools.restore.Site.ok;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.tools.insight.Ctl;
+import dev.plinth.tools.diagnostics.Ctl;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

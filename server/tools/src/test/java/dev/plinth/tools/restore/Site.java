@@ -8,7 +8,7 @@ import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
-import dev.plinth.tools.insight.Ctl;
+import dev.plinth.tools.diagnostics.Ctl;
 import dev.plinth.tools.text.Console;
 import dev.plinth.tools.util.UtilTool;
 import dev.plinth.walio.io.LinuxDisk;

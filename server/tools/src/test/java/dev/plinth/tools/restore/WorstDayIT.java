@@ -11,7 +11,7 @@ import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.kubernetes.ApiServer;
 import dev.plinth.server.kubernetes.ControlPlaneMembers;
 import dev.plinth.server.testing.TestAuthority;
-import dev.plinth.tools.insight.Ctl;
+import dev.plinth.tools.diagnostics.Ctl;
 import dev.plinth.walio.peers.Launcher;
 import dev.plinth.walio.peers.Peers;
 import java.io.IOException;

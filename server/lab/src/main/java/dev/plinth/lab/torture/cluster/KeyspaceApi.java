@@ -9,7 +9,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.insight.Questions;
+import dev.plinth.tools.diagnostics.Questions;
 import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import java.io.IOException;

@@ -8,7 +8,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.entrance.Visitor;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.call.Obstacle;
-import dev.plinth.server.insight.Diagnosis;
+import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.Violation;

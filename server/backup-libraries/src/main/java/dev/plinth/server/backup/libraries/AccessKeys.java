@@ -1,0 +1,65 @@
+package dev.plinth.server.backup.libraries;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.plinth.server.backup.archive.S3Location;
+import dev.plinth.server.backup.archive.S3Location.GivenKey;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import software.amazon.awssdk.profiles.ProfileFile;
+
+/** Gives the key that signs the next request. Any thread. */
+interface AccessKeys {
+    /** May block while it asks a service. */
+    GivenKey current() throws IOException;
+
+    /** Fails if a file of the source is unusable. Makes no request. */
+    static AccessKeys of(
+            S3Location.Credentials source, Connections connections, InstantSource clock)
+            throws IOException {
+        return switch (source) {
+            case GivenKey given -> () -> given;
+            case S3Location.KeyInFile(Path file, String profile) -> {
+                var _ = read(file, profile);
+                // The file is read for each request, so that its key can be replaced.
+                yield () -> read(file, profile);
+            }
+            case S3Location.KeyService service ->
+                    new RenewedKeys(new KeyRequests(service, connections)::fetch, clock);
+        };
+    }
+
+    private static GivenKey read(Path file, String profile) throws IOException {
+        byte[] text = SmallFiles.text(file).getBytes(UTF_8);
+        Map<String, String> values;
+        try {
+            values =
+                    ProfileFile.builder()
+                            .type(ProfileFile.Type.CREDENTIALS)
+                            .content(new ByteArrayInputStream(text))
+                            .build()
+                            .profile(profile)
+                            .map(found -> found.properties())
+                            .orElse(Map.of());
+        } catch (RuntimeException e) {
+            // Only the number of the line, so that the parser cannot quote a secret.
+            Matcher line = Pattern.compile(" on line \\d+").matcher(String.valueOf(e.getMessage()));
+            throw new IOException(
+                    "%s: expected [PROFILE] and then NAME = VALUE%s"
+                            .formatted(file, line.find() ? line.group() : ""));
+        }
+        String id = values.getOrDefault("aws_access_key_id", "");
+        String secret = values.getOrDefault("aws_secret_access_key", "");
+        if (id.isEmpty() || secret.isEmpty()) {
+            throw new IOException(
+                    "%s: expected aws_access_key_id and aws_secret_access_key below [%s]"
+                            .formatted(file, profile));
+        }
+        return new GivenKey(id, secret, values.getOrDefault("aws_session_token", ""));
+    }
+}

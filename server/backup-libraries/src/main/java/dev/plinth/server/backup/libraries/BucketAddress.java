@@ -1,0 +1,97 @@
+package dev.plinth.server.backup.libraries;
+
+import dev.plinth.server.backup.archive.S3Endpoint;
+import dev.plinth.server.backup.archive.S3Location;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import software.amazon.awssdk.endpoints.Endpoint;
+import software.amazon.awssdk.endpoints.EndpointUrl;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.endpoints.S3EndpointParams;
+import software.amazon.awssdk.services.s3.endpoints.S3EndpointProvider;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
+import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
+
+/**
+ * Tells the SDK where the bucket is, if the URL has an endpoint. The SDK's own rules accept no
+ * underscore in a host, and silently put some buckets into the path. Any thread.
+ */
+final class BucketAddress implements S3EndpointProvider {
+    private final S3Location location;
+    private final List<S3Endpoint> places;
+
+    /** Null while there are two places to choose from. */
+    private volatile @Nullable S3Endpoint chosen;
+
+    BucketAddress(S3Location location, S3Endpoint endpoint) {
+        this.location = location;
+        this.places = endpoint.placesOf(location.bucket(), location.style());
+        this.chosen = places.size() == 1 ? places.getFirst() : null;
+    }
+
+    @Override
+    public CompletableFuture<Endpoint> resolveEndpoint(S3EndpointParams parameters) {
+        S3Endpoint place = chosen;
+        return resolve(place == null ? places.getFirst() : place, parameters);
+    }
+
+    /** The SDK's rules still say how to sign. */
+    private static CompletableFuture<Endpoint> resolve(
+            S3Endpoint place, S3EndpointParams parameters) {
+        EndpointUrl url =
+                EndpointUrl.fromComponents(
+                        place.scheme(), place.host(), place.port(), place.path());
+        return S3EndpointProvider.defaultProvider()
+                .resolveEndpoint(parameters)
+                .thenApply(endpoint -> endpoint.toBuilder().endpointUrl(url).build());
+    }
+
+    /**
+     * If there are two places, asks the server which one is the bucket. Call this before a request.
+     */
+    void find(S3Client client) {
+        if (chosen != null) {
+            return;
+        }
+        RuntimeException failure = null;
+        try {
+            if (location.bucket().equals(list(client, places.getFirst()).name())) {
+                chosen = places.getFirst();
+                return;
+            }
+        } catch (RuntimeException e) {
+            failure = e;
+        }
+        try {
+            // A server's root responds with its buckets, and that list has no such field.
+            if (list(client, places.getLast()).isTruncated() != null) {
+                chosen = places.getLast();
+                return;
+            }
+        } catch (RuntimeException e) {
+            failure = failure instanceof NoSuchKeyException ? e : failure;
+        }
+        if (failure != null) {
+            // Not the exception itself: to the caller, a missing key would mean a missing object.
+            throw new IllegalStateException(
+                    "found the bucket neither at %s nor at %s: %s"
+                            .formatted(places.getFirst(), places.getLast(), failure.getMessage()),
+                    failure);
+        }
+        chosen = places.getFirst();
+    }
+
+    private ListObjectsV2Response list(S3Client client, S3Endpoint place) {
+        S3EndpointProvider there = parameters -> resolve(place, parameters);
+        return client.listObjectsV2(
+                ListObjectsV2Request.builder()
+                        .bucket(location.bucket())
+                        .prefix(location.prefix())
+                        .delimiter("/")
+                        .maxKeys(1)
+                        .overrideConfiguration(request -> request.endpointProvider(there))
+                        .build());
+    }
+}

@@ -1,0 +1,209 @@
+package dev.plinth.server.backup.libraries;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.plinth.server.backup.archive.S3Location.ContainerAgent;
+import dev.plinth.server.backup.archive.S3Location.GivenKey;
+import dev.plinth.server.backup.archive.S3Location.InstanceRole;
+import dev.plinth.server.backup.archive.S3Location.KeyService;
+import dev.plinth.server.backup.archive.S3Location.WebIdentity;
+import dev.plinth.server.backup.libraries.RenewedKeys.Expiring;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.HttpURLConnection;
+import java.net.SocketTimeoutException;
+import java.net.URI;
+import java.net.URLEncoder;
+import java.nio.file.Path;
+import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+import software.amazon.awssdk.protocols.jsoncore.JsonNode;
+import software.amazon.awssdk.protocols.query.unmarshall.XmlDomParser;
+import software.amazon.awssdk.protocols.query.unmarshall.XmlElement;
+
+/**
+ * Asks one service for a key. The SDK's providers are not used: they take addresses from the
+ * process's environment, system properties and home directory, and fall back to others. One thread
+ * at a time.
+ */
+final class KeyRequests {
+    private static final int RESPONSE_BYTES_MAX = 64 << 10;
+    private static final int METADATA_MILLIS = 3_000;
+    private static final String ROLES = "/latest/meta-data/iam/security-credentials/";
+
+    private final KeyService service;
+    private final Connections connections;
+
+    /** The tokens of the current attempt, which a service may repeat in an error. */
+    private final List<String> sent = new ArrayList<>();
+
+    /** Fails if the file with the token cannot be read. */
+    KeyRequests(KeyService service, Connections connections) throws IOException {
+        this.service = service;
+        this.connections = connections;
+        var _ = ownToken();
+    }
+
+    Expiring fetch() throws IOException {
+        sent.clear();
+        try {
+            return switch (service) {
+                case WebIdentity identity -> assumeRole(identity);
+                case ContainerAgent _ -> askAgent();
+                case InstanceRole _ -> askMetadataService();
+            };
+        } catch (IOException | IllegalArgumentException e) {
+            // Without the query, which may have a token, and without the cause for the same reason.
+            String url = service.url().toString().replaceFirst("\\?.*", "");
+            throw new IOException("no key from " + url + ": " + S3Errors.text(e, sent));
+        }
+    }
+
+    /** The platform replaces the file every few hours. */
+    private String ownToken() throws IOException {
+        return switch (service) {
+            case WebIdentity identity -> token(identity.tokenFile());
+            case ContainerAgent agent ->
+                    agent.tokenFile() == null ? agent.token() : token(agent.tokenFile());
+            case InstanceRole _ -> "";
+        };
+    }
+
+    private static String token(Path file) throws IOException {
+        String token = SmallFiles.text(file).strip();
+        if (token.isEmpty()) {
+            throw new IOException(file + " has no token");
+        }
+        return token;
+    }
+
+    private String sending(String token) {
+        sent.add(token);
+        return token;
+    }
+
+    private Expiring assumeRole(WebIdentity identity) throws IOException {
+        String form =
+                "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleSessionName="
+                        + encode(identity.session())
+                        + (identity.role().isEmpty() ? "" : "&RoleArn=" + encode(identity.role()))
+                        + "&WebIdentityToken="
+                        + sending(encode(sending(ownToken())));
+        HttpURLConnection request = connections.open(identity.url());
+        request.setRequestProperty("Content-Type", "application/x-www-form-urlencoded");
+        String response = send(request, "POST", form);
+        return parse(() -> {
+            XmlElement key =
+                    xml(response)
+                            .getElementByName("AssumeRoleWithWebIdentityResult")
+                            .getElementByName("Credentials");
+            return expiring(
+                    key.getElementByName("AccessKeyId").textContent(),
+                    key.getElementByName("SecretAccessKey").textContent(),
+                    key.getElementByName("SessionToken").textContent(),
+                    key.getElementByName("Expiration").textContent());
+        });
+    }
+
+    private Expiring askAgent() throws IOException {
+        HttpURLConnection request = connections.openDirectly(service.url());
+        String token = sending(ownToken());
+        if (!token.isEmpty()) {
+            request.setRequestProperty("Authorization", token);
+        }
+        return fromJson(response(request));
+    }
+
+    /** Only version 2 of the protocol, which every instance has. */
+    private Expiring askMetadataService() throws IOException {
+        HttpURLConnection request = metadata("/latest/api/token");
+        request.setRequestProperty("X-aws-ec2-metadata-token-ttl-seconds", "60");
+        String session;
+        try {
+            session = sending(send(request, "PUT", "").strip());
+        } catch (SocketTimeoutException e) {
+            throw new IOException(
+                    "timed out. In a container, the instance needs a hop limit of 2 for metadata",
+                    e);
+        }
+        String role;
+        try {
+            role = readMetadata(ROLES, session).strip().split("\n", 2)[0];
+        } catch (IOException e) {
+            throw new IOException("found no role of this instance: " + e.getMessage(), e);
+        }
+        return fromJson(readMetadata(ROLES + role, session));
+    }
+
+    private String readMetadata(String path, String session) throws IOException {
+        HttpURLConnection request = metadata(path);
+        request.setRequestProperty("X-aws-ec2-metadata-token", session);
+        return response(request);
+    }
+
+    private HttpURLConnection metadata(String path) throws IOException {
+        HttpURLConnection request = connections.openDirectly(URI.create(service.url() + path));
+        request.setReadTimeout(METADATA_MILLIS);
+        return request;
+    }
+
+    private static String send(HttpURLConnection request, String method, String body)
+            throws IOException {
+        request.setRequestMethod(method);
+        request.setDoOutput(true);
+        try (OutputStream out = request.getOutputStream()) {
+            out.write(body.getBytes(UTF_8));
+        }
+        return response(request);
+    }
+
+    private static String response(HttpURLConnection request) throws IOException {
+        int status = request.getResponseCode();
+        boolean isOk = status == HttpURLConnection.HTTP_OK;
+        try (InputStream in = isOk ? request.getInputStream() : request.getErrorStream()) {
+            String body = in == null ? "" : new String(in.readNBytes(RESPONSE_BYTES_MAX), UTF_8);
+            if (!isOk) {
+                throw new IOException("status " + status + " " + body.replaceAll("<[^>]*+>", " "));
+            }
+            return body;
+        }
+    }
+
+    private static Expiring fromJson(String response) throws IOException {
+        return parse(() -> {
+            JsonNode key = JsonNode.parser().parse(response);
+            return expiring(
+                    key.field("AccessKeyId").orElseThrow().asString(),
+                    key.field("SecretAccessKey").orElseThrow().asString(),
+                    key.field("Token").orElseThrow().asString(),
+                    key.field("Expiration").orElseThrow().asString());
+        });
+    }
+
+    private static Expiring parse(Supplier<Expiring> parser) throws IOException {
+        try {
+            return parser.get();
+        } catch (RuntimeException _) {
+            // The parser's message would quote the response, which may have the key.
+            throw new IOException("the response has no key with a token and an expiration");
+        }
+    }
+
+    private static Expiring expiring(String id, String secret, String token, String end) {
+        return new Expiring(
+                new GivenKey(id.strip(), secret.strip(), token.strip()),
+                OffsetDateTime.parse(end.strip()).toInstant());
+    }
+
+    private static XmlElement xml(String text) {
+        return XmlDomParser.parse(new ByteArrayInputStream(text.getBytes(UTF_8)));
+    }
+
+    private static String encode(String text) {
+        return URLEncoder.encode(text, UTF_8);
+    }
+}

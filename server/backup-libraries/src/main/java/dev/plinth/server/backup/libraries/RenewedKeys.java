@@ -1,0 +1,57 @@
+package dev.plinth.server.backup.libraries;
+
+import dev.plinth.server.backup.archive.S3Location.GivenKey;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a key that expires, and replaces it when half of its remaining time is over. That leaves
+ * the other half to outlast a failure of the service.
+ */
+final class RenewedKeys implements AccessKeys {
+    private static final long PAUSE_SECONDS_MIN = 10;
+
+    /** Also limits how long a slow clock or a revoked key can stop the backup. */
+    private static final long PAUSE_SECONDS_MAX = 600;
+
+    /** A key from a service. */
+    record Expiring(GivenKey key, Instant end) {}
+
+    /** Asks the service. */
+    interface Source {
+        Expiring fetch() throws IOException;
+    }
+
+    private final Source source;
+    private final InstantSource clock;
+    private @Nullable Expiring held;
+    private Instant asked = Instant.MIN;
+    private Instant due = Instant.MIN;
+
+    RenewedKeys(Source source, InstantSource clock) {
+        this.source = source;
+        this.clock = clock;
+    }
+
+    @Override
+    public synchronized GivenKey current() throws IOException {
+        Instant now = clock.instant();
+        if (held != null && now.isBefore(due) && !now.isBefore(asked)) {
+            return held.key();
+        }
+        try {
+            held = source.fetch();
+        } catch (IOException e) {
+            if (held == null || !now.isBefore(held.end())) {
+                throw e;
+            }
+        }
+        long half = Duration.between(now, held.end()).toSeconds() / 2;
+        asked = now;
+        due = now.plusSeconds(Math.clamp(half, PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX));
+        return held.key();
+    }
+}

@@ -1,0 +1,153 @@
+package dev.plinth.server.backup.libraries;
+
+import dev.plinth.server.backup.archive.S3Endpoint;
+import dev.plinth.server.backup.archive.S3Location;
+import dev.plinth.server.backup.archive.S3Location.GivenKey;
+import dev.plinth.server.outbound.ProxyVariables;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.AwsCredentials;
+import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
+import software.amazon.awssdk.awscore.defaultsmode.DefaultsMode;
+import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
+import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
+import software.amazon.awssdk.core.retry.RetryMode;
+import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
+import software.amazon.awssdk.profiles.ProfileFile;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.S3ClientBuilder;
+
+/**
+ * Makes a client that takes everything from an {@link S3Location}. By default, the SDK would search
+ * the home directory and ask a cloud's metadata service for region, credentials and settings.
+ */
+final class S3Clients implements AutoCloseable {
+    /** Also ends an upload whose bytes the server no longer accepts. */
+    private static final Duration ATTEMPT_TIMEOUT = Duration.ofMinutes(2);
+
+    private final S3Location location;
+    private final Connections connections;
+    private final AccessKeys keys;
+    private final @Nullable BucketAddress address;
+
+    /** The current key and the one before it, which a request under way may still have. */
+    private final Deque<GivenKey> used = new ArrayDeque<>();
+
+    /** That of the latest request. */
+    private volatile ProxyVariables.@Nullable Proxy proxy;
+
+    /** Made at the first request, because that takes a second, which must not delay a start. */
+    private @Nullable S3Client client;
+
+    /** Fails if a file of the location is unusable. Makes no request. */
+    S3Clients(S3Location location, InstantSource clock) throws IOException {
+        this.location = location;
+        this.connections = new Connections(location.proxies(), location.trust());
+        this.keys = AccessKeys.of(location.credentials(), connections, clock);
+        S3Endpoint endpoint = location.endpoint();
+        this.address = endpoint == null ? null : new BucketAddress(location, endpoint);
+    }
+
+    /** The client, which knows where the bucket is. */
+    S3Client ready() {
+        S3Client ready = client();
+        if (address != null) {
+            address.find(ready);
+        }
+        return ready;
+    }
+
+    /** What went wrong with a request, without secrets. */
+    String explain(RuntimeException failure) {
+        List<String> secrets;
+        synchronized (used) {
+            secrets = used.stream().flatMap(key -> Stream.of(key.token(), key.secret())).toList();
+        }
+        ProxyVariables.Proxy through = proxy;
+        return S3Errors.text(failure, secrets) + (through == null ? "" : "; proxy: " + through);
+    }
+
+    private synchronized S3Client client() {
+        if (client == null) {
+            client = make();
+        }
+        return client;
+    }
+
+    private S3Client make() {
+        S3ClientBuilder builder =
+                S3Client.builder()
+                        .httpClient(UrlConnectionHttpClient.create(this::connect))
+                        .region(Region.of(location.region()))
+                        .defaultsMode(DefaultsMode.STANDARD)
+                        .credentialsProvider(this::credentials)
+                        // Many other servers know neither these checksums nor chunked uploads.
+                        .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
+                        .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
+                        .serviceConfiguration(s3 -> s3.chunkedEncodingEnabled(false))
+                        .overrideConfiguration(all ->
+                                all.defaultProfileFile(ProfileFile.aggregator().build())
+                                        .retryStrategy(RetryMode.STANDARD)
+                                        .apiCallAttemptTimeout(ATTEMPT_TIMEOUT));
+        S3Endpoint endpoint = location.endpoint();
+        if (endpoint == null) {
+            return builder.forcePathStyle(location.style() == S3Location.Style.PATH).build();
+        }
+        // The SDK's rules see a server that is not Amazon's, and BucketAddress replaces its name.
+        URI standIn =
+                URI.create(
+                        new S3Endpoint(endpoint.scheme(), "localhost", endpoint.port(), "")
+                                .toString());
+        return builder.endpointOverride(standIn)
+                .forcePathStyle(true)
+                .endpointProvider(address)
+                .build();
+    }
+
+    private HttpURLConnection connect(URI uri) {
+        try {
+            proxy = connections.proxyFor(uri.toURL());
+            return connections.open(uri);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e.getMessage(), e);
+        }
+    }
+
+    private AwsCredentials credentials() {
+        GivenKey key;
+        try {
+            key = keys.current();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e.getMessage(), e);
+        }
+        synchronized (used) {
+            if (!used.contains(key)) {
+                used.addFirst(key);
+                if (used.size() > 2) {
+                    used.removeLast();
+                }
+            }
+        }
+        return key.token().isEmpty()
+                ? AwsBasicCredentials.create(key.id(), key.secret())
+                : AwsSessionCredentials.create(key.id(), key.secret(), key.token());
+    }
+
+    @Override
+    public synchronized void close() {
+        if (client != null) {
+            client.close();
+        }
+    }
+}

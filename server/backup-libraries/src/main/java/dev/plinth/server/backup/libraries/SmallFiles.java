@@ -1,0 +1,26 @@
+package dev.plinth.server.backup.libraries;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.plinth.server.backup.archive.Failures;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/** Reads keys, tokens and certificates, with errors that name the file. */
+final class SmallFiles {
+    private SmallFiles() {}
+
+    static byte[] bytes(Path file) throws IOException {
+        try {
+            return Files.readAllBytes(file);
+        } catch (IOException e) {
+            throw new IOException("cannot read " + file + ": " + Failures.reason(e), e);
+        }
+    }
+
+    /** Without a byte order mark. */
+    static String text(Path file) throws IOException {
+        return new String(bytes(file), UTF_8).replace("\uFEFF", "");
+    }
+}

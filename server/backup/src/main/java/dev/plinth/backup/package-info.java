@@ -1,8 +1,0 @@
-/**
- * The only code that uses the libraries for zstd, encryption and S3. It is loaded when a backup is
- * made or read.
- */
-@NullMarked
-package dev.plinth.backup;
-
-import org.jspecify.annotations.NullMarked;

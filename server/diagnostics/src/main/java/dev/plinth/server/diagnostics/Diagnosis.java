@@ -1,0 +1,31 @@
+package dev.plinth.server.diagnostics;
+
+/**
+ * One finding about a member.
+ *
+ * @param topic what was looked at, such as {@code disk}
+ * @param text what was found, safe to print
+ * @param remedy what to do; empty if nothing is wrong
+ * @param figure orders the findings of a topic and a level: the larger, the worse
+ */
+public record Diagnosis(Severity level, String topic, String text, String remedy, double figure) {
+    /** How bad a finding is, in rising order. */
+    public enum Severity {
+        /** Nothing is wrong. */
+        OK,
+        /** Worth knowing, but perhaps intended. */
+        NOTE,
+        /** The cluster works, but needs attention. */
+        WARNING,
+        /** Requests fail, or soon will. */
+        ERROR
+    }
+
+    public static Diagnosis of(Severity level, String topic, String text, String remedy) {
+        return new Diagnosis(level, topic, text, remedy, 0);
+    }
+
+    public static Diagnosis fine(String topic, String text, double figure) {
+        return new Diagnosis(Severity.OK, topic, text, "", figure);
+    }
+}

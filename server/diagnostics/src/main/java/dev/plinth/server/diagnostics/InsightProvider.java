@@ -1,0 +1,94 @@
+package dev.plinth.server.diagnostics;
+
+import dev.plinth.server.boot.extension.ExtensionProvider;
+import dev.plinth.server.boot.extension.MemberExtension;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.diagnostics.latency.SlowCallRecord;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.cluster.Membership;
+import dev.plinth.server.timeline.Timeline;
+import dev.plinth.server.timeline.Track;
+import dev.plinth.walio.WriteAheadLog;
+import dev.plinth.walio.io.Clock;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Gives each member the calls behind {@code du}, {@code top} and {@code doctor}. */
+public final class InsightProvider implements ExtensionProvider {
+    @Override
+    public String module() {
+        return "plinth-server-diagnostics";
+    }
+
+    @Override
+    public MemberExtension create(
+            ServerConfig config, @Nullable Map<String, String> environment, Clock clock, Log log) {
+        return new MemberExtension() {
+            @Override
+            public void attach(RunningMember member) {
+                // The record needs a timer, and tells of the whole process.
+                SlowCallRecord slowCalls =
+                        config.identity().isKeyspace() ? null : recordSlowCalls(member, clock, log);
+                if (config.identity().isKeyspace()) {
+                    showPeers(member);
+                }
+                InsightService service = new InsightService(member.services(), slowCalls);
+                member.serve(InsightCalls.DU, service::du);
+                member.serve(InsightCalls.TOP, service::top);
+                member.serve(InsightCalls.DOCTOR, service::doctor);
+            }
+        };
+    }
+
+    /**
+     * A replica has no connections of its own that could keep this metric, which the doctor reads.
+     */
+    private static void showPeers(RunningMember replica) {
+        replica.opened()
+                .around()
+                .metrics()
+                .gauges(
+                        "etcd_network_active_peers",
+                        "The current number of active peer connections.",
+                        List.of("Local", "Remote"),
+                        () -> activePeers(replica));
+    }
+
+    private static Map<List<String>, Double> activePeers(RunningMember replica) {
+        Membership group = replica.opened().membership();
+        Map<List<String>, Double> active = new LinkedHashMap<>();
+        for (ClusterMember peer : group.view().list()) {
+            if (peer.id() != group.localId()) {
+                active.put(
+                        List.of(MemberIds.text(group.localId()), MemberIds.text(peer.id())),
+                        replica.transport().connectedSinceNanos(peer.id()).isPresent() ? 1.0 : 0.0);
+            }
+        }
+        return active;
+    }
+
+    private static SlowCallRecord recordSlowCalls(RunningMember member, Clock clock, Log log) {
+        Timeline timeline = member.opened().consensus().timeline();
+        WriteAheadLog wal = member.opened().wal();
+        if (wal != null) {
+            Track filling = timeline.filling();
+            wal.observeFiller(filling::begin, nanos -> filling.end(0, nanos));
+        }
+        SlowCallRecord record = new SlowCallRecord(timeline, clock, log);
+        member.services().measurements().slowCalls().recordWith(record);
+        long pause = SlowCallRecord.TURN_NANOS;
+        var _ =
+                member.services()
+                        .threads()
+                        .timer()
+                        .scheduleWithFixedDelay(record::turn, pause, pause, TimeUnit.NANOSECONDS);
+        return record;
+    }
+}

@@ -1,0 +1,228 @@
+package dev.plinth.server.diagnostics;
+
+import com.google.gson.JsonParseException;
+import com.google.protobuf.StringValue;
+import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.mvcc.usage.PrefixLevels;
+import dev.plinth.mvcc.usage.UsageTally;
+import dev.plinth.server.clients.activity.CallObservers;
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.Reservation;
+import dev.plinth.server.clients.budget.TenantMemory;
+import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.config.Build;
+import dev.plinth.server.diagnostics.latency.SlowCallRecord;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.observability.SafeText;
+import dev.plinth.server.observability.TextForm;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.apply.MvccRefusals;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.walio.io.Clock;
+import io.grpc.Status;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** Serves {@code du}, {@code top} and {@code doctor} from this member's own state. */
+final class InsightService {
+    /**
+     * How many calls of one method may run at a time, since each takes memory and processor time.
+     */
+    static final int CONCURRENT_MAX = 4;
+
+    /** How soon an interval ends after its caller has gone. */
+    private static final long CANCELLATION_CHECK_NANOS = 200_000_000L;
+
+    /** A row in the tables of du, without its name. */
+    private static final long GROUP_BYTES = 160;
+
+    /** A row takes at most so many times what one of its keys takes in the index. */
+    private static final long INDEX_COPIES = 12;
+
+    private interface Work {
+        Object run(InsightRequest request, PrefixLevels levels, UnaryCall call)
+                throws InterruptedException, RefusedException;
+    }
+
+    private final ServiceContext context;
+    private final MemberState state;
+    private final @Nullable SlowCallRecord slowCalls;
+
+    private final Semaphore scans = new Semaphore(CONCURRENT_MAX);
+    private final Semaphore intervals = new Semaphore(CONCURRENT_MAX);
+    private final Semaphore examinations = new Semaphore(CONCURRENT_MAX);
+
+    InsightService(ServiceContext context, @Nullable SlowCallRecord slowCalls) {
+        this.slowCalls = slowCalls;
+        this.context = context;
+        this.state = context.state();
+    }
+
+    /** See {@link InsightCalls#DU}. */
+    void du(StringValue request, UnaryCall call) {
+        serve(
+                request,
+                call,
+                scans,
+                context.threads().computations(),
+                (asked, levels, _) -> measure(asked, levels));
+    }
+
+    /** Any number of keyspaces may do this at once, so their tables need memory of the budget. */
+    private SpaceReport measure(InsightRequest request, PrefixLevels levels)
+            throws InterruptedException, RefusedException {
+        try (Reservation tables = new Reservation(context.memory(), MemoryBudget.Use.READS)) {
+            if (state.memory().tenant() != null) {
+                long most = UsageTally.GROUPS_MAX * (GROUP_BYTES + levels.relevantBytes());
+                tables.hold(Math.min(most, INDEX_COPIES * state.store().indexUsedBytes()));
+            }
+            return SpaceReport.of(state.store().usage(levels, request.limit()), true);
+        }
+    }
+
+    /** See {@link InsightCalls#TOP}. */
+    void top(StringValue request, UnaryCall call) {
+        serve(request, call, intervals, context.threads().background(), this::recordCharged);
+    }
+
+    /** See {@link InsightCalls#DOCTOR}. */
+    void doctor(StringValue request, UnaryCall call) {
+        serve(
+                request,
+                call,
+                examinations,
+                context.threads().background(),
+                (asked, _, _) ->
+                        Examination.of(
+                                vitals(),
+                                slowCalls == null
+                                        ? null
+                                        : slowCalls.report(asked.recentSeconds())));
+    }
+
+    private void serve(
+            StringValue message, UnaryCall call, Semaphore turns, Executor executor, Work work) {
+
+        InsightRequest request;
+        PrefixLevels levels;
+        try {
+            request = InsightCalls.decode(message, InsightRequest.class);
+            levels = request.levels();
+        } catch (JsonParseException | IllegalArgumentException e) {
+            call.fail(Status.INVALID_ARGUMENT.withDescription(firstLine(e)));
+            return;
+        }
+        if (!turns.tryAcquire()) {
+            call.fail(
+                    Status.RESOURCE_EXHAUSTED.withDescription(
+                            CONCURRENT_MAX
+                                    + " such calls are already running on this member; try again later"));
+            return;
+        }
+        executor.execute(() -> run(request, levels, call, turns, work));
+    }
+
+    private static String firstLine(RuntimeException e) {
+        return SafeText.of(String.valueOf(e.getMessage()).lines().findFirst().orElse(""));
+    }
+
+    private void run(
+            InsightRequest request,
+            PrefixLevels levels,
+            UnaryCall call,
+            Semaphore turns,
+            Work work) {
+        try {
+            Object document;
+            try {
+                if (call.isCancelled()) {
+                    call.fail(Status.CANCELLED);
+                    return;
+                }
+                document = work.run(request, levels, call);
+            } finally {
+                // Before the response, which the caller may follow with its next request at once.
+                turns.release();
+            }
+            InsightCalls.respond(call, document);
+        } catch (MvccException refused) {
+            call.refuse(MvccRefusals.refusal(refused));
+        } catch (RefusedException refused) {
+            call.refuse(refused);
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            call.fail(EtcdError.STOPPED.status());
+        } catch (RuntimeException | Error fault) {
+            // No one else would end the call.
+            call.failWith(fault);
+        }
+    }
+
+    /** All keyspaces together must fit into the heap. */
+    private TrafficReport recordCharged(InsightRequest request, PrefixLevels levels, UnaryCall call)
+            throws InterruptedException, RefusedException {
+        TenantMemory tenant = state.memory().tenant();
+        if (tenant == null) {
+            return record(request, levels, call);
+        }
+        long bytes = TrafficRecorder.heapBytesMax(levels);
+        tenant.chargeCall(bytes, /* isVital= */ false);
+        try {
+            return record(request, levels, call);
+        } finally {
+            tenant.releaseCall(bytes);
+        }
+    }
+
+    private TrafficReport record(InsightRequest request, PrefixLevels levels, UnaryCall call)
+            throws InterruptedException {
+        CallObservers observers = context.measurements().observers();
+        Clock clock = context.measurements().clock();
+        // The member's own generator is a secure one, which is too slow for every call.
+        TrafficRecorder recorder =
+                new TrafficRecorder(
+                        observers,
+                        levels,
+                        InsightCalls.TOP.getFullMethodName(),
+                        clock,
+                        () -> ThreadLocalRandom.current().nextInt());
+        long left = TimeUnit.MILLISECONDS.toNanos(request.millis());
+        long end = clock.monotonicNanos() + left;
+        observers.add(recorder);
+        try {
+            for (; left > 0 && !call.isCancelled(); left = end - clock.monotonicNanos()) {
+                TimeUnit.NANOSECONDS.sleep(Math.min(left, CANCELLATION_CHECK_NANOS));
+            }
+        } finally {
+            observers.remove(recorder);
+        }
+        return recorder.finish(MemberIds.text(state.member().memberId()), request.limit());
+    }
+
+    private Vitals vitals() {
+        LocalMember member = state.member();
+        return new Vitals(
+                MemberIds.text(member.memberId()),
+                "Plinth " + Build.OWN.version() + " as etcd " + member.serverVersion(),
+                new MetricsPage(TextForm.PROMETHEUS.write(context.measurements().metrics())),
+                member.members().stream()
+                        .filter(other -> other.id() != member.memberId())
+                        .collect(
+                                Collectors.toMap(
+                                        other -> MemberIds.text(other.id()), ClusterMember::name)),
+                state.alarms().active().stream()
+                        .map(alarm -> alarm.getAlarm().name())
+                        .collect(Collectors.toSet()),
+                context.limits().electionTimeoutNanos() / 1e9,
+                context.measurements().clock().wallMillis() / 1000);
+    }
+}

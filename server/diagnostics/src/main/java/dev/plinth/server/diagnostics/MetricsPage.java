@@ -1,0 +1,91 @@
+package dev.plinth.server.diagnostics;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** A page of metrics in Prometheus' text format. Lines that it does not understand are skipped. */
+public final class MetricsPage {
+    /** One line. */
+    record Reading(Map<String, String> labels, double value) {
+        String label(String name) {
+            return labels.getOrDefault(name, "");
+        }
+    }
+
+    private static final Pattern LINE = Pattern.compile("([a-zA-Z_:][\\w:]*+)(?:\\{(.*)})? (\\S+)");
+    private static final Pattern LABEL = Pattern.compile("(\\w++)=\"((?:[^\"\\\\]++|\\\\.)*+)\"");
+    private static final Pattern ESCAPE = Pattern.compile("\\\\([\"\\\\])");
+
+    private final Map<String, List<Reading>> readings = new HashMap<>();
+
+    public MetricsPage(String text) {
+        text.lines()
+                .filter(line -> !line.startsWith("grpc_"))
+                .map(LINE::matcher)
+                .filter(Matcher::matches)
+                .forEach(this::add);
+    }
+
+    private void add(Matcher line) {
+        double value;
+        try {
+            value = Double.parseDouble(line.group(3));
+        } catch (NumberFormatException _) {
+            return;
+        }
+        Map<String, String> labels = new HashMap<>();
+        LABEL.matcher(Objects.requireNonNullElse(line.group(2), ""))
+                .results()
+                .forEach(label ->
+                        labels.put(
+                                label.group(1), ESCAPE.matcher(label.group(2)).replaceAll("$1")));
+        if (Double.isFinite(value)) {
+            readings.computeIfAbsent(line.group(1), _ -> new ArrayList<>())
+                    .add(new Reading(labels, value));
+        }
+    }
+
+    List<Reading> all(String name) {
+        return readings.getOrDefault(name, List.of());
+    }
+
+    boolean has(String name) {
+        return readings.containsKey(name);
+    }
+
+    /** The sum of a metric's series; 0 if there is none. */
+    double value(String name) {
+        return all(name).stream().mapToDouble(Reading::value).sum();
+    }
+
+    /**
+     * Estimates a quantile of a histogram, as Prometheus does.
+     *
+     * @param series chooses one series of the histogram
+     * @param countMin with fewer observations, the result is 0
+     */
+    double quantile(String name, double share, int countMin, Predicate<Reading> series) {
+        List<Reading> buckets = all(name + "_bucket").stream().filter(series).toList();
+        if (buckets.isEmpty() || buckets.getLast().value() < countMin) {
+            return 0;
+        }
+        double wanted = share * buckets.getLast().value();
+        double lower = 0;
+        double below = 0;
+        for (Reading bucket : buckets.subList(0, buckets.size() - 1)) {
+            double bound = Double.parseDouble(bucket.label("le"));
+            if (bucket.value() >= wanted) {
+                return lower + (bound - lower) * (wanted - below) / (bucket.value() - below);
+            }
+            lower = bound;
+            below = bucket.value();
+        }
+        return lower;
+    }
+}

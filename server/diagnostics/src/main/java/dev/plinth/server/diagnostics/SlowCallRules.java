@@ -1,0 +1,46 @@
+package dev.plinth.server.diagnostics;
+
+import dev.plinth.server.diagnostics.Diagnosis.Severity;
+import dev.plinth.server.diagnostics.latency.SlowCallReport;
+import dev.plinth.server.diagnostics.latency.SlowCallReport.Row;
+import java.util.stream.Collectors;
+
+/** Names the causes of slow calls. That is only a note, since a call may be large by intent. */
+final class SlowCallRules {
+    private static final String TOPIC = "slow calls";
+    private static final double SLOW_MILLIS = 50;
+
+    /** Fewer calls have no slowest hundredth. */
+    private static final int CALLS_MIN = 100;
+
+    private static final int CAUSES_MAX = 2;
+
+    private SlowCallRules() {}
+
+    static void apply(Examination examination, SlowCallReport report) {
+        if (report.calls() < CALLS_MIN) {
+            return;
+        }
+        String text =
+                "p99 %s in the last %s"
+                        .formatted(
+                                Amounts.seconds(report.p99Millis() / 1000),
+                                Amounts.seconds((double) report.seconds()));
+        if (report.p99Millis() >= SLOW_MILLIS && !report.causes().isEmpty()) {
+            examination.found(
+                    Severity.NOTE,
+                    TOPIC,
+                    report.causes().stream()
+                            .limit(CAUSES_MAX)
+                            .map(SlowCallRules::describe)
+                            .collect(Collectors.joining(", ", text + "; the slowest: ", "")),
+                    report.causes().getFirst().remedy()
+                            + " plinth ctl doctor --slow-calls has the details.");
+        }
+        examination.otherwise(TOPIC, text, report.p99Millis());
+    }
+
+    private static String describe(Row row) {
+        return row.cause() + " (" + Amounts.percent(row.share()) + ")";
+    }
+}

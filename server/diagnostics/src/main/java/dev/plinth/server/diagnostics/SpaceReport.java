@@ -1,0 +1,43 @@
+package dev.plinth.server.diagnostics;
+
+import dev.plinth.mvcc.usage.PrefixUsage;
+import dev.plinth.mvcc.usage.Usage;
+import dev.plinth.server.observability.SafeText;
+import java.util.List;
+
+/**
+ * The result of {@code du}.
+ *
+ * @param history whether the history was measured; etcd's API does not tell it
+ * @param prefixes the largest, largest first
+ * @param rest all others together
+ */
+public record SpaceReport(
+        long revision, boolean history, List<Share> prefixes, Share rest, Share total) {
+    /** A {@link PrefixUsage} with its prefix as {@link SafeText}. */
+    public record Share(
+            String prefix, long keys, long liveBytes, long oldRevisions, long historyBytes) {
+        static Share of(PrefixUsage usage) {
+            return new Share(
+                    SafeText.of(usage.prefix()),
+                    usage.keys(),
+                    usage.liveBytes(),
+                    usage.oldRevisions(),
+                    usage.historyBytes());
+        }
+
+        /** Live bytes and history together. */
+        public long bytes() {
+            return liveBytes + historyBytes;
+        }
+    }
+
+    public static SpaceReport of(Usage usage, boolean hasHistory) {
+        return new SpaceReport(
+                usage.revision(),
+                hasHistory,
+                usage.largest().stream().map(Share::of).toList(),
+                Share.of(usage.rest()),
+                Share.of(usage.total()));
+    }
+}

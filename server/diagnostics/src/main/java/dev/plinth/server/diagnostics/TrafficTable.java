@@ -1,0 +1,74 @@
+package dev.plinth.server.diagnostics;
+
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.ToLongFunction;
+import java.util.function.UnaryOperator;
+
+/**
+ * The load per name, in bounded memory. Not thread-safe.
+ *
+ * <p>When the table is full, it keeps the {@value #KEPT_PER_MEASURE} largest rows by each of calls,
+ * bytes in each direction, time and watchers. A name that was dropped begins again at zero, so a
+ * figure may be too low but never too high.
+ */
+final class TrafficTable {
+    static final int ROWS_MAX = 2048;
+    static final int KEPT_PER_MEASURE = 256;
+
+    private static final List<ToLongFunction<TrafficRow>> MEASURES =
+            List.of(
+                    TrafficRow::calls,
+                    TrafficRow::receivedBytes,
+                    TrafficRow::sentBytes,
+                    TrafficRow::nanos,
+                    TrafficRow::watchers);
+
+    private final Map<String, TrafficRow> rows = new HashMap<>();
+
+    void add(String name, TrafficRow load) {
+        if (rows.size() == ROWS_MAX && !rows.containsKey(name)) {
+            rows.keySet().retainAll(largest(KEPT_PER_MEASURE));
+        }
+        rows.merge(name, load, TrafficRow::plus);
+    }
+
+    int size() {
+        return rows.size();
+    }
+
+    /** The names of the largest rows by each measure. */
+    private Set<String> largest(int count) {
+        Set<String> names = new HashSet<>();
+        for (ToLongFunction<TrafficRow> measure : MEASURES) {
+            // Sorting only numbers is quick enough for a thread that serves clients.
+            long[] figures = rows.values().stream().mapToLong(measure).sorted().toArray();
+            long least = figures.length > count ? Math.max(1, figures[figures.length - count]) : 1;
+            long ties = count - Arrays.stream(figures).filter(figure -> figure > least).count();
+            for (Map.Entry<String, TrafficRow> row : rows.entrySet()) {
+                long figure = measure.applyAsLong(row.getValue());
+                if (figure > least || (figure == least && ties-- > 0)) {
+                    names.add(row.getKey());
+                }
+            }
+        }
+        return names;
+    }
+
+    /**
+     * The {@code count} largest rows by each measure, the largest share first.
+     *
+     * @param text makes a name safe to show
+     */
+    List<TrafficRow> largest(int count, TrafficRow total, UnaryOperator<String> text) {
+        return largest(count).stream()
+                .map(name -> Objects.requireNonNull(rows.get(name)).named(text.apply(name)))
+                .sorted(TrafficRow.byShareOf(total))
+                .toList();
+    }
+}

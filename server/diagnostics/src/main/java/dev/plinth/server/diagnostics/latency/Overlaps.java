@@ -1,0 +1,169 @@
+package dev.plinth.server.diagnostics.latency;
+
+import dev.plinth.server.timeline.Timeline;
+import dev.plinth.server.timeline.Track;
+import dev.plinth.server.timeline.Track.Span;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.StringJoiner;
+
+/**
+ * Finds what else happened during a call. An overlap is no proof, so it replaces the longest stage
+ * as the cause only if it stops all threads, and lasted for a third of the call. Any thread.
+ */
+final class Overlaps {
+    /**
+     * A slow call, as it is kept.
+     *
+     * @param causeNanos the part of its time that the cause accounts for
+     * @param weight for how many calls it stands
+     */
+    record Verdict(long nanos, Cause cause, long causeNanos, Set<Activity> meanwhile, int weight) {
+        Verdict times(int newWeight) {
+            return new Verdict(nanos, cause, causeNanos, meanwhile, newWeight);
+        }
+    }
+
+    private static final int CAUSE_PARTS = 3;
+
+    /** Less than a tenth of a call is not worth a mention. */
+    private static final int MENTION_PARTS = 10;
+
+    /** Nor is less than a fiftieth of the time between two samples. */
+    private static final int SAMPLE_PARTS = 50;
+
+    /** A timer that is this late shows a stall, which may have begun before the timer was due. */
+    private static final long STALL_NANOS = 50_000_000;
+
+    private static final int TRACK_BITS = 8;
+
+    private final Map<Activity, Track> tracks = new EnumMap<>(Activity.class);
+
+    /** Like {@link Timeline#lateTicks}, which a member that is alone does not have. */
+    final Track lateTurns = new Track(TRACK_BITS);
+
+    Overlaps(Timeline line) {
+        tracks.put(Activity.STALL, line.lateTicks());
+        tracks.put(Activity.CHECKPOINT, line.checkpoints());
+        tracks.put(Activity.FLUSH, line.flushes());
+        tracks.put(Activity.FILLING, line.filling());
+        tracks.put(Activity.COMPACTION, line.compaction());
+        for (Activity activity : Activity.values()) {
+            tracks.putIfAbsent(activity, new Track(TRACK_BITS));
+        }
+    }
+
+    /** For a sampled activity, a span is the time between two samples, with its sum as value. */
+    Track track(Activity activity) {
+        return Objects.requireNonNull(tracks.get(activity));
+    }
+
+    /** How long an activity ran in a period; if it is sampled, in the intervals that touch it. */
+    long nanos(Activity activity, long fromNanos, long toNanos) {
+        if (!activity.isSampled) {
+            long nanos = track(activity).nanosWithin(fromNanos, toNanos);
+            if (activity != Activity.STALL) {
+                return nanos;
+            }
+            // A turn that is due counts as late from its first moment.
+            long late = lateTurns.nanosWithin(fromNanos, toNanos);
+            return Math.max(nanos, late < Timeline.LATE_NANOS ? 0 : late);
+        }
+        long sum = 0;
+        for (Span interval : track(activity).between(fromNanos, toNanos)) {
+            sum += interval.nanosWithin(fromNanos, toNanos) > 0 ? interval.value() : 0;
+        }
+        return sum;
+    }
+
+    /** For how much of a period a call would have met an activity. */
+    long presentNanos(Activity activity, long fromNanos, long toNanos) {
+        if (!activity.isSampled) {
+            return nanos(activity, fromNanos, toNanos);
+        }
+        long nanos = 0;
+        for (Span interval : track(activity).between(fromNanos, toNanos)) {
+            if (interval.value() > (interval.endNanos() - interval.beginNanos()) / SAMPLE_PARTS) {
+                nanos += interval.nanosWithin(fromNanos, toNanos);
+            }
+        }
+        return nanos;
+    }
+
+    Verdict judge(Stages call, int weight) {
+        Set<Activity> meanwhile = EnumSet.noneOf(Activity.class);
+        for (Activity activity : Activity.values()) {
+            if (nanos(activity, call) > call.totalNanos() / MENTION_PARTS
+                    && presentNanos(activity, call.startNanos, call.endNanos) > 0) {
+                meanwhile.add(activity);
+            }
+        }
+        long enough = call.totalNanos() / CAUSE_PARTS;
+        Cause cause = call.longest();
+        long nanos = call.nanos(cause);
+        if (nanos(Activity.COLLECTION, call) > enough) {
+            cause = Cause.COLLECTION;
+            nanos = nanos(Activity.COLLECTION, call);
+        } else if (nanos(Activity.THROTTLING, call) > enough) {
+            cause = Cause.THROTTLING;
+            nanos = nanos(Activity.THROTTLING, call);
+        } else if (isStalled(call, enough)) {
+            cause = nanos(Activity.STEAL, call) > enough ? Cause.STEAL : Cause.STALL;
+            nanos = nanos(cause == Cause.STEAL ? Activity.STEAL : Activity.STALL, call);
+        }
+        // A sample covers more time than the call.
+        long causeNanos = Math.min(nanos, call.totalNanos());
+        return new Verdict(call.totalNanos(), cause, causeNanos, meanwhile, weight);
+    }
+
+    private long nanos(Activity activity, Stages call) {
+        return nanos(activity, call.startNanos, call.endNanos);
+    }
+
+    private boolean isStalled(Stages call, long enoughNanos) {
+        for (Track timer : List.of(track(Activity.STALL), lateTurns)) {
+            for (Span late : timer.between(call.startNanos, call.endNanos)) {
+                long seen = late.nanosWithin(call.startNanos, call.endNanos);
+                long unseen = seen < STALL_NANOS ? 0 : late.value();
+                if (seen >= Timeline.LATE_NANOS && unseen > enoughNanos - seen) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
+    /** Such as {@code writing and syncing the log 140.2ms; meanwhile: checkpoint 120.0ms}. */
+    String describe(Stages call) {
+        Verdict verdict = judge(call, 1);
+        List<Cause> stages = new ArrayList<>(List.of(Cause.values()));
+        stages.removeIf(stage -> call.nanos(stage) <= call.totalNanos() / 100);
+        stages.sort(Comparator.comparingLong(stage -> -call.nanos(stage)));
+        StringJoiner spent =
+                new StringJoiner(
+                        ", ",
+                        verdict.cause() == call.longest() ? "" : verdict.cause().text() + ": ",
+                        "");
+        for (Cause stage : stages) {
+            spent.add(stage.text() + " " + millis(call.nanos(stage)));
+        }
+        StringJoiner meanwhile = new StringJoiner(", ", "; meanwhile: ", "").setEmptyValue("");
+        StringJoiner around = new StringJoiner(", ", "; around that time: ", "").setEmptyValue("");
+        for (Activity activity : verdict.meanwhile()) {
+            (activity.isSampled ? around : meanwhile)
+                    .add(activity.text + " " + millis(nanos(activity, call)));
+        }
+        return spent.toString() + meanwhile + around;
+    }
+
+    private static String millis(long nanos) {
+        long tenths = (nanos + 50_000) / 100_000;
+        return tenths / 10 + "." + tenths % 10 + "ms";
+    }
+}

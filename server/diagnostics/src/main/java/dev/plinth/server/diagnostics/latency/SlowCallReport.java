@@ -1,0 +1,62 @@
+package dev.plinth.server.diagnostics.latency;
+
+import java.util.List;
+
+/**
+ * The slowest 1 % of the reads and writes that one member has served lately. Shares are between 0
+ * and 1. Percentiles and the longest time are up to an eighth too low.
+ *
+ * @param seconds the period
+ * @param calls how many there were in all
+ * @param examined how many of the slowest the shares are taken from
+ * @param causes each call has one; the most frequent first
+ * @param overlaps what else happened; a call may have several
+ */
+public record SlowCallReport(
+        long seconds,
+        long calls,
+        double p50Millis,
+        double p99Millis,
+        double longestMillis,
+        int examined,
+        List<Row> causes,
+        List<Overlap> overlaps) {
+    public static final int DEFAULT_SECONDS = 300;
+
+    public static final int SECONDS_MIN = 10;
+
+    public static final int SECONDS_MAX = 600;
+
+    /**
+     * The slow calls with one cause.
+     *
+     * @param callMillis the median of their times
+     * @param causeMillis the median of the parts that the cause accounts for
+     * @param meanwhile what overlapped them more often than chance, by a quarter of them
+     */
+    public record Row(
+            String cause,
+            double share,
+            double callMillis,
+            double causeMillis,
+            List<Share> meanwhile,
+            String remedy) {}
+
+    /** The share of a row's calls that an activity overlapped. */
+    public record Share(String activity, double share) {}
+
+    /**
+     * An activity. It is a suspect only if {@code share} is well above {@code shareOfTime}.
+     *
+     * @param share of the slow calls that it overlapped
+     * @param shareOfTime in which any call would have met it
+     * @param millisPerSecond how long it ran, summed over threads
+     * @param isSampled whether it is only known to have happened in the same second
+     */
+    public record Overlap(
+            String activity,
+            double share,
+            double shareOfTime,
+            double millisPerSecond,
+            boolean isSampled) {}
+}

@@ -1,0 +1,12 @@
+/**
+ * The service behind {@code plinth ctl du}, {@code top} and {@code doctor}, which etcd does not
+ * have.
+ *
+ * <p>A {@link TrafficRecorder} observes the calls of one interval; between intervals, nothing is
+ * counted. {@link Examination} applies the doctor's rules. They read metrics in their text form, so
+ * they also work from outside, on etcd.
+ */
+@NullMarked
+package dev.plinth.server.diagnostics;
+
+import org.jspecify.annotations.NullMarked;

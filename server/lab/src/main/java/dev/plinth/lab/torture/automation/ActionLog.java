@@ -1,0 +1,74 @@
+package dev.plinth.lab.torture.automation;
+
+import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** The autopilots' actions, read from the logs of members that share a clock. */
+final class ActionLog {
+    private static final Pattern LINE =
+            Pattern.compile(
+                    "\"ts\":\"([^\"]+)\".*\"msg\":\"autopilot (acts|has acted|failed to act)\",\"action\":\"([a-z-]+)\"");
+
+    private record Action(
+            String member, String word, OffsetDateTime begin, OffsetDateTime end, boolean isDone) {
+        @Override
+        public String toString() {
+            return "%s of %s from %s to %s".formatted(word, member, begin, end);
+        }
+    }
+
+    private final List<Action> actions = new ArrayList<>();
+
+    /** Adds a member's log. An action during which the process ended does not count. */
+    void read(String member, Stream<String> lines) {
+        OffsetDateTime begin = null;
+        for (Matcher line : lines.map(LINE::matcher).filter(Matcher::find).toList()) {
+            // The log writes an offset as +0100.
+            OffsetDateTime time =
+                    OffsetDateTime.parse(
+                            line.group(1).replaceFirst("([+-]\\d\\d)(\\d\\d)$", "$1:$2"));
+            if (line.group(2).equals("acts")) {
+                begin = time;
+            } else if (begin != null) {
+                boolean isDone = line.group(2).equals("has acted");
+                actions.add(new Action(member, line.group(3), begin, time, isDone));
+                begin = null;
+            }
+        }
+    }
+
+    /** A text for each action that began before another had ended. */
+    List<String> overlaps() {
+        List<Action> sorted = actions.stream().sorted(Comparator.comparing(Action::begin)).toList();
+        List<String> found = new ArrayList<>();
+        for (int i = 1; i < sorted.size(); i++) {
+            if (sorted.get(i).begin().isBefore(sorted.get(i - 1).end())) {
+                found.add(sorted.get(i - 1) + ", and " + sorted.get(i));
+            }
+        }
+        return found;
+    }
+
+    /** How often each action has succeeded, for people. */
+    String summary() {
+        Map<String, Long> counts =
+                actions.stream()
+                        .filter(Action::isDone)
+                        .collect(
+                                Collectors.groupingBy(
+                                        Action::word, TreeMap::new, Collectors.counting()));
+        return counts.isEmpty()
+                ? "nothing to do"
+                : counts.entrySet().stream()
+                        .map(each -> each.getValue() + " " + each.getKey())
+                        .collect(Collectors.joining(", "));
+    }
+}

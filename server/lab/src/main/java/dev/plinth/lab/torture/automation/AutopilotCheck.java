@@ -1,0 +1,84 @@
+package dev.plinth.lab.torture.automation;
+
+import dev.plinth.client.Bytes;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.Put;
+import dev.plinth.lab.torture.cluster.StoreAccess;
+import dev.plinth.lab.torture.history.StoreCheck;
+import dev.plinth.lab.torture.traffic.TrafficContext;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.stream.Stream;
+
+/** Checks that a cluster with autopilots needs no person, and that they take turns. */
+public final class AutopilotCheck {
+    private static final Duration LIMIT = Duration.ofMinutes(3);
+    private static final long RETRY_MILLIS = 250;
+
+    private final TrafficContext stage;
+
+    public AutopilotCheck(TrafficContext stage) {
+        this.stage = stage;
+    }
+
+    /**
+     * Waits until every member accepts a write, after all faults and calls are over. It only
+     * compacts, as the clients of a cluster must.
+     */
+    public void awaitRoom() throws InterruptedException {
+        long end = stage.clock().getAsLong() + LIMIT.toNanos();
+        for (StoreAccess member : stage.members()) {
+            while (true) {
+                try {
+                    compact(member.client());
+                    var _ =
+                            member.client()
+                                    .kv()
+                                    .put(
+                                            Put.of(
+                                                    Bytes.of(StoreCheck.UNRECORDED + "room"),
+                                                    Bytes.EMPTY));
+                    break;
+                } catch (EtcdException e) {
+                    if (stage.clock().getAsLong() > end) {
+                        stage.broken(
+                                "a cluster with --autopilot needs no person",
+                                "%s accepts no write although all faults are over: %s; its log ends with\n%s"
+                                        .formatted(
+                                                member,
+                                                e.getMessage(),
+                                                member.member().endOfLog()));
+                        return;
+                    }
+                    Thread.sleep(RETRY_MILLIS);
+                }
+            }
+        }
+    }
+
+    private void compact(PlinthClient client) {
+        try {
+            var _ = client.kv().compact(stage.log().last(), false);
+        } catch (EtcdException _) {
+            // It is compacted already, or the next attempt will do it.
+        }
+    }
+
+    /** Reads the members' logs. Returns what the autopilots have done, for people. */
+    public String checkTurns() throws IOException {
+        ActionLog actions = new ActionLog();
+        for (StoreAccess member : stage.members()) {
+            // A killed process may have left half a character.
+            try (Stream<String> lines =
+                    Files.lines(member.member().logFile(), StandardCharsets.ISO_8859_1)) {
+                // The autopilots of different keyspaces do not wait for each other.
+                actions.read(member.name(), lines.filter(line -> !line.contains("\"keyspace\":")));
+            }
+        }
+        actions.overlaps().forEach(text -> stage.broken("autopilots act one at a time", text));
+        return actions.summary();
+    }
+}

@@ -1,0 +1,279 @@
+package dev.plinth.lab.torture.automation;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import dev.plinth.client.Bytes;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.Maintenance.StoreHash;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.client.Put;
+import dev.plinth.lab.torture.cluster.BackupFolder;
+import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.StoreAccess;
+import dev.plinth.lab.torture.history.StoreCheck;
+import dev.plinth.lab.torture.traffic.TrafficContext;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.random.RandomGenerator;
+
+/**
+ * Notes the cluster's hash at random moments of a round. Afterwards it restores the backup to some
+ * of those revisions with {@code plinth util}, and compares the hashes.
+ */
+public final class BackupCheck implements AutoCloseable {
+    private static final String SAME_HASH = "a restore has the hash that the cluster had";
+    private static final String HEALS = "the backup catches up by itself";
+    private static final Duration LIMIT = Duration.ofMinutes(3);
+    private static final long RETRY_MILLIS = 500;
+    private static final int SAMPLE_MILLIS_MAX = 2_000;
+    private static final int RESTORES = 3;
+
+    /** Revisions that can be restored. */
+    private record Range(String history, long first, long last) {
+        boolean has(long revision) {
+            return first <= revision && revision <= last;
+        }
+    }
+
+    private static final class ToolFailed extends Exception {
+        private static final long serialVersionUID = 1L;
+
+        ToolFailed(String message) {
+            super(message);
+        }
+    }
+
+    private final TrafficContext stage;
+    private final BackupFolder backup;
+    private final String launcher;
+    private final ProcessGuardian guardian;
+    private final Path folder;
+    private final RandomGenerator random;
+    private final Map<Long, StoreHash> samples = new ConcurrentSkipListMap<>();
+    private final Thread sampler;
+
+    /**
+     * Starts to note hashes.
+     *
+     * @param launcher the path of {@code plinth}
+     * @param folder for the restored files
+     */
+    public BackupCheck(
+            TrafficContext stage,
+            BackupFolder backup,
+            String launcher,
+            ProcessGuardian guardian,
+            Path folder,
+            RandomGenerator random) {
+        this.stage = stage;
+        this.backup = backup;
+        this.launcher = launcher;
+        this.guardian = guardian;
+        this.folder = folder;
+        this.random = random;
+        this.sampler = Thread.ofVirtual().name("hash-sampler").start(this::sample);
+    }
+
+    private void sample() {
+        List<StoreAccess> members = stage.members();
+        boolean hasKey = false;
+        try {
+            while (true) {
+                Thread.sleep(random.nextInt(SAMPLE_MILLIS_MAX));
+                PlinthClient client = members.get(random.nextInt(members.size())).client();
+                try {
+                    if (!hasKey) {
+                        // Without any live key, etcd's hash depends on how far a compaction is.
+                        var _ =
+                                client.kv()
+                                        .put(
+                                                Put.of(
+                                                        Bytes.of(StoreCheck.UNRECORDED + "kept"),
+                                                        Bytes.EMPTY));
+                        hasKey = true;
+                        continue;
+                    }
+                    StoreHash hash = client.maintenance().currentHash();
+                    samples.merge(
+                            hash.revision(),
+                            hash,
+                            (one, other) ->
+                                    one.compactRevision() > other.compactRevision() ? one : other);
+                } catch (EtcdException _) {
+                    // The member is down.
+                }
+            }
+        } catch (InterruptedException _) {
+            // The round is over.
+        }
+    }
+
+    /**
+     * Waits until the backup has the last revision, and then restores some. Call it when all faults
+     * are over. Returns what it did, for people.
+     */
+    public String check() throws IOException, InterruptedException {
+        close();
+        long last = stage.log().last();
+        try {
+            List<Range> ranges = awaitRevision(last);
+            if (ranges.stream().noneMatch(range -> range.last() >= last)) {
+                stage.broken(
+                        HEALS,
+                        String.format(
+                                Locale.ROOT,
+                                "revision %d cannot be restored although all faults are over; there is %s",
+                                last,
+                                ranges));
+            }
+            return compareSome(ranges);
+        } catch (ToolFailed e) {
+            stage.broken("what the backup lists can be restored", String.valueOf(e.getMessage()));
+            return "failed";
+        }
+    }
+
+    private List<Range> awaitRevision(long revision)
+            throws IOException, InterruptedException, ToolFailed {
+        long end = stage.clock().getAsLong() + LIMIT.toNanos();
+        while (true) {
+            boolean isLate = stage.clock().getAsLong() > end;
+            // The metric is only a hint that saves starting the tool.
+            if (isLate || isReported(revision)) {
+                List<Range> ranges = ranges();
+                if (isLate || ranges.stream().anyMatch(range -> range.last() >= revision)) {
+                    return ranges;
+                }
+            }
+            Thread.sleep(RETRY_MILLIS);
+        }
+    }
+
+    private boolean isReported(long revision) {
+        for (StoreAccess member : stage.members()) {
+            try {
+                if (member.member().metrics().getOrDefault("plinth_backup_revision", 0.0)
+                        >= revision) {
+                    return true;
+                }
+            } catch (IOException _) {
+                // The next attempt asks again.
+            }
+        }
+        return false;
+    }
+
+    private List<Range> ranges() throws IOException, InterruptedException, ToolFailed {
+        List<Range> ranges = new ArrayList<>();
+        String listed = util("backup", "list", "--from=" + backup.url(), "--write-out=json");
+        for (JsonElement element : JsonParser.parseString(listed).getAsJsonArray()) {
+            JsonObject range = element.getAsJsonObject();
+            ranges.add(
+                    new Range(
+                            range.get("history").getAsString(),
+                            range.get("firstRevision").getAsLong(),
+                            range.get("lastRevision").getAsLong()));
+        }
+        return ranges;
+    }
+
+    private String compareSome(List<Range> ranges)
+            throws IOException, InterruptedException, ToolFailed {
+        List<StoreHash> covered = new ArrayList<>(samples.values());
+        covered.removeIf(each -> ranges.stream().noneMatch(range -> range.has(each.revision())));
+        Collections.shuffle(covered, random);
+        int compared = 0;
+        for (int i = 0; i < Math.min(covered.size(), 2 * RESTORES) && compared < RESTORES; i++) {
+            StoreHash sample = covered.get(i);
+            List<Range> holders =
+                    ranges.stream().filter(range -> range.has(sample.revision())).toList();
+            compared += compare(sample, holders.get(random.nextInt(holders.size()))) ? 1 : 0;
+        }
+        return String.format(
+                Locale.ROOT,
+                "%d restores compared; %d of %d sampled revisions are in its %d ranges",
+                compared,
+                covered.size(),
+                samples.size(),
+                ranges.size());
+    }
+
+    /**
+     * Returns false if the hashes cannot be compared. A hash depends on the last compaction, and a
+     * compaction makes no revision. So the sample may be from before one, and the restore from
+     * after it.
+     */
+    private boolean compare(StoreHash sample, Range range)
+            throws IOException, InterruptedException, ToolFailed {
+        Path file = folder.resolve("restored-" + sample.revision() + ".db");
+        var _ =
+                util(
+                        "backup",
+                        "restore",
+                        "--from=" + backup.url(),
+                        "--history=" + range.history(),
+                        "--to-revision=" + sample.revision(),
+                        "--output=" + file);
+        JsonObject json =
+                JsonParser.parseString(util("hashkv", file.toString(), "--write-out=json"))
+                        .getAsJsonObject();
+        StoreHash restored =
+                new StoreHash(
+                        (int) json.get("hash").getAsLong(),
+                        json.get("hashRevision").getAsLong(),
+                        json.get("compactRevision").getAsLong());
+        // The end of a range may have come before a compaction that the cluster made at it.
+        boolean isOtherMoment =
+                restored.revision() == sample.revision()
+                        && (restored.compactRevision() > sample.compactRevision()
+                                || (restored.compactRevision() < sample.compactRevision()
+                                        && sample.revision() == range.last()));
+        if (isOtherMoment || restored.equals(sample)) {
+            Files.delete(file);
+        } else {
+            stage.broken(
+                    SAME_HASH,
+                    "the cluster had %s, and %s has %s".formatted(sample, file, restored));
+        }
+        return !isOtherMoment;
+    }
+
+    private String util(String... words) throws IOException, InterruptedException, ToolFailed {
+        List<String> command = new ArrayList<>(List.of(launcher, "util"));
+        command.addAll(List.of(words));
+        Path errors = folder.resolve("util.log");
+        Process process =
+                guardian.start(
+                        new ProcessBuilder(command)
+                                .redirectInput(new File("/dev/null"))
+                                .redirectError(errors.toFile()));
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        if (process.waitFor() != 0) {
+            throw new ToolFailed(
+                    String.join(" ", command) + ": " + Files.readString(errors).strip());
+        }
+        return output;
+    }
+
+    /** Stops noting hashes. */
+    @Override
+    public void close() {
+        sampler.interrupt();
+        try {
+            sampler.join();
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

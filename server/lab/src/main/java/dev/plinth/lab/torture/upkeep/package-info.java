@@ -1,5 +1,0 @@
-/** Checks of what a cluster does for itself: its autopilot and its backup. */
-@NullMarked
-package dev.plinth.lab.torture.upkeep;
-
-import org.jspecify.annotations.NullMarked;

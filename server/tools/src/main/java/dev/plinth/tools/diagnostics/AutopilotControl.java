@@ -1,0 +1,145 @@
+package dev.plinth.tools.diagnostics;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.steward.survey.AutopilotStatus;
+import dev.plinth.steward.survey.AutopilotStatus.Member;
+import dev.plinth.steward.survey.AutopilotStatus.State;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.print.Table;
+import dev.plinth.tools.text.Console;
+import io.grpc.MethodDescriptor;
+import java.util.List;
+import java.util.Map;
+
+/** {@code autopilot status}, {@code pause} and {@code resume}. One member speaks for all. */
+public final class AutopilotControl {
+    private final ParsedFlags flags;
+    private final Console console;
+    private final Layout layout;
+    private final MainStoreNote note = new MainStoreNote();
+
+    /** Checks the flags. */
+    public AutopilotControl(ParsedFlags flags, Console console) throws ToolFailure {
+        this.flags = flags;
+        this.console = console;
+        this.layout = Layout.of(flags);
+    }
+
+    /** Runs the subcommand that the flags belong to. */
+    public void run(ClientSettings settings) throws ToolFailure {
+        String command = flags.command().name();
+        AutopilotStatus status =
+                ask(
+                        settings,
+                        switch (command) {
+                            case "pause" -> InsightCalls.AUTOPILOT_PAUSE;
+                            case "resume" -> InsightCalls.AUTOPILOT_RESUME;
+                            default -> InsightCalls.AUTOPILOT_STATUS;
+                        });
+        if (layout == Layout.JSON) {
+            console.println(Layout.json(status));
+        } else if (command.equals("status")) {
+            console.println(summary(status));
+            console.print(layout == Layout.TABLE ? table(status) : lines(status));
+        } else {
+            // The others may not have applied the change yet, but will before their next action.
+            console.println(
+                    command.equals("pause")
+                            ? "Autopilot is paused. An action that has begun still runs to its end."
+                            : "Autopilot is resumed.");
+        }
+        note.print(console, MainStoreNote.FLAG);
+        List<String> deaf =
+                status.members().stream()
+                        .filter(member -> member.state() == State.ALWAYS_ACTIVE)
+                        .map(AutopilotControl::name)
+                        .toList();
+        if (command.equals("pause") && !deaf.isEmpty()) {
+            throw ToolFailure.error(
+                    "these members run an earlier release, and go on acting until you upgrade them"
+                            + " or remove --autopilot: "
+                            + String.join(", ", deaf));
+        }
+    }
+
+    private AutopilotStatus ask(
+            ClientSettings settings, MethodDescriptor<StringValue, StringValue> method)
+            throws ToolFailure {
+        try (EtcdClient client = EtcdClient.connect(settings)) {
+            AutopilotStatus status =
+                    Questions.askStore(
+                            client,
+                            flags,
+                            method,
+                            Map.of(),
+                            Questions.deadline(flags, 0),
+                            AutopilotStatus.class);
+            if (status == null) {
+                throw ToolFailure.error(
+                        "this endpoint is etcd, a proxy or an older Plinth, which has no autopilot"
+                                + " command; use the endpoint of another member");
+            }
+            // A pause holds for all stores.
+            if (flags.command().name().equals("status") && !flags.isGiven("keyspace")) {
+                var _ = note.ask(client);
+            }
+            return status;
+        } catch (CallFailure e) {
+            throw ToolFailure.error(Layout.safe(e.text()));
+        }
+    }
+
+    private static String summary(AutopilotStatus status) {
+        String since = status.pausedSince();
+        if (since != null) {
+            return "Autopilot is paused since " + Layout.safe(since) + ".";
+        }
+        if (status.members().stream().anyMatch(member -> member.state() == State.PAUSED)) {
+            return "Autopilot is paused.";
+        }
+        return status.members().stream().allMatch(member -> member.state() == State.OFF)
+                ? "No member runs with --autopilot."
+                : "Autopilot is not paused.";
+    }
+
+    private static String lines(AutopilotStatus status) {
+        StringBuilder text = new StringBuilder();
+        for (Member member : status.members()) {
+            text.append(name(member)).append(": ").append(state(member)).append('\n');
+            member.notes().forEach(note -> text.append("  " + Layout.safe(note) + "\n"));
+        }
+        return text.toString();
+    }
+
+    private static String table(AutopilotStatus status) {
+        return Table.draw(
+                List.of("member", "autopilot", "notes"),
+                status.members().stream()
+                        .map(member ->
+                                List.of(
+                                        name(member),
+                                        state(member),
+                                        Layout.safe(String.join(". ", member.notes()))))
+                        .toList());
+    }
+
+    private static String name(Member member) {
+        return Layout.safe(member.name().isEmpty() ? member.id() : member.name());
+    }
+
+    private static String state(Member member) {
+        return switch (member.state()) {
+            case ACTIVE -> "active";
+            case PAUSED -> "paused";
+            case ALWAYS_ACTIVE -> "active, in a release that ignores a pause";
+            case OFF -> "off";
+            case UNREACHABLE -> "does not respond";
+            case null -> "unknown";
+        };
+    }
+}

@@ -1,0 +1,52 @@
+package dev.plinth.tools.diagnostics;
+
+import dev.plinth.api.etcdserverpb.Member;
+import dev.plinth.server.diagnostics.Checkup;
+import dev.plinth.server.diagnostics.Diagnosis;
+import dev.plinth.server.diagnostics.Diagnosis.Severity;
+import dev.plinth.server.diagnostics.Examination;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/** Finds what no member can see alone: that only some of the voters would make the backup. */
+final class BackupFindings {
+    private BackupFindings() {}
+
+    /**
+     * @param examined by the members' IDs
+     */
+    static List<Diagnosis> of(List<Member> members, Map<String, Checkup> examined) {
+        List<String> without = new ArrayList<>();
+        List<Checkup> with = new ArrayList<>();
+        for (Member member : members) {
+            String id = MemberIds.text(member.getID());
+            Checkup checkup = examined.get(id);
+            if (checkup != null && !says(checkup, Examination.NO_BACKUP)) {
+                with.add(checkup);
+            } else if (checkup != null && !member.getIsLearner()) {
+                without.add(Findings.name(id, members));
+            }
+        }
+        if (without.isEmpty() || with.isEmpty()) {
+            return List.of();
+        }
+        String names = String.join(", ", without.stream().sorted().toList());
+        return List.of(
+                Diagnosis.of(
+                        Severity.WARNING,
+                        "backup",
+                        with.stream()
+                                        .allMatch(checkup ->
+                                                says(checkup, Examination.BACKUP_BY_LEADER))
+                                ? "no examined member makes the backup; --backup-url is missing on "
+                                        + names
+                                : "the backup stops whenever one of these leads: " + names,
+                        "Give all voters the same --backup-url and --backup-key-file."));
+    }
+
+    private static boolean says(Checkup checkup, String text) {
+        return checkup.findings().stream().anyMatch(finding -> finding.text().equals(text));
+    }
+}

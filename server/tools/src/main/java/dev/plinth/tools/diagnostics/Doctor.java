@@ -1,0 +1,168 @@
+package dev.plinth.tools.diagnostics;
+
+import dev.plinth.api.etcdserverpb.Member;
+import dev.plinth.server.diagnostics.Checkup;
+import dev.plinth.server.diagnostics.Diagnosis;
+import dev.plinth.server.diagnostics.Diagnosis.Severity;
+import dev.plinth.server.diagnostics.Examination;
+import dev.plinth.server.diagnostics.InsightRequest;
+import dev.plinth.server.diagnostics.latency.SlowCallReport;
+import dev.plinth.server.observability.SafeText;
+import dev.plinth.server.outbound.Endpoint;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.text.Console;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * {@code plinth ctl doctor}: examines the endpoints, then the other members at their client URLs.
+ */
+public final class Doctor {
+    // The exit codes of monitoring plugins.
+    private static final int HAS_WARNINGS = 1;
+    private static final int HAS_ERRORS = 2;
+    private static final int UNKNOWN = 3;
+
+    private final ParsedFlags flags;
+    private final Console console;
+    private final ClientSettings settings;
+    private final Layout layout;
+    private final InsightRequest request;
+    private final Map<String, Visit> visits = new LinkedHashMap<>();
+    private final Map<String, Checkup> examined = new LinkedHashMap<>();
+
+    /** Checks the flags. */
+    public Doctor(ParsedFlags flags, Console console, ClientSettings settings)
+            throws ToolFailure, CommandFailure {
+        this.flags = flags;
+        this.console = console;
+        this.settings = settings;
+        this.layout = Layout.of(flags);
+        long seconds = TimeUnit.NANOSECONDS.toSeconds(flags.nanos("since"));
+        if (seconds < SlowCallReport.SECONDS_MIN || seconds > SlowCallReport.SECONDS_MAX) {
+            throw new CommandFailure("--since must be between 10s and 10m");
+        }
+        this.request = new InsightRequest(null, 0, 0, 0, (int) seconds);
+    }
+
+    /** Prints the findings, and fails if there is a warning or an error. */
+    public void run() throws ToolFailure {
+        visit(settings.endpoints());
+        List<Member> members =
+                visits.values().stream()
+                        .map(Visit::members)
+                        .filter(list -> !list.isEmpty())
+                        .findFirst()
+                        .orElse(List.of());
+        visit(unexamined(members).flatMap(member -> member.getClientURLsList().stream()).toList());
+        if (examined.isEmpty()) {
+            throw new ToolFailure(
+                    UNKNOWN,
+                    visits.values().stream()
+                            .map(visit ->
+                                    Layout.safe(
+                                            "cannot examine "
+                                                    + visit.endpoint()
+                                                    + ": "
+                                                    + visit.failure()))
+                            .collect(Collectors.joining("\n")));
+        }
+        if (flags.isOn("slow-calls")) {
+            SlowCallTables tables = SlowCallTables.of(members, examined.values(), missing(members));
+            console.print(layout == Layout.JSON ? Layout.json(tables) + "\n" : tables.text(layout));
+            if (examined.values().stream()
+                    .flatMap(checkup -> checkup.findings().stream())
+                    .anyMatch(finding -> finding.topic().equals(Examination.KEYSPACES))) {
+                console.error(
+                        "Note: this covers only the main store. Keyspaces keep no record of their slow calls.");
+            }
+            return;
+        }
+        Findings findings = Findings.of(members, examined, missing(members));
+        console.print(layout == Layout.JSON ? Layout.json(findings) + "\n" : findings.text());
+        if (findings.level().compareTo(Severity.WARNING) >= 0) {
+            throw ToolFailure.silent(
+                    findings.level() == Severity.ERROR ? HAS_ERRORS : HAS_WARNINGS);
+        }
+    }
+
+    private static String address(String endpoint) {
+        return Endpoint.of(endpoint).address();
+    }
+
+    private void visit(List<String> endpoints) {
+        List<String> fresh =
+                endpoints.stream()
+                        .filter(endpoint -> !visits.containsKey(address(endpoint)))
+                        .toList();
+        for (Visit visit :
+                Questions.inParallel(
+                        fresh, endpoint -> Visit.to(endpoint, settings, flags, request))) {
+            visits.put(address(visit.endpoint()), visit);
+            if (visit.checkup() != null) {
+                examined.putIfAbsent(visit.checkup().member(), visit.checkup());
+            }
+        }
+    }
+
+    private Stream<Member> unexamined(List<Member> members) {
+        return members.stream()
+                .filter(member -> !examined.containsKey(MemberIds.text(member.getID())));
+    }
+
+    private List<Diagnosis> missing(List<Member> members) {
+        List<Diagnosis> findings = new ArrayList<>();
+        for (Member member : unexamined(members).toList()) {
+            String name = Findings.name(MemberIds.text(member.getID()), members);
+            if (member.getClientURLsCount() == 0) {
+                findings.add(
+                        Diagnosis.of(
+                                Severity.WARNING,
+                                "members",
+                                name + " was added, but has never started",
+                                "Start it, or remove it with plinth ctl member remove."));
+            } else {
+                findings.add(
+                        failed(
+                                name + " at ",
+                                Objects.requireNonNull(
+                                        visits.get(address(member.getClientURLs(0))))));
+            }
+        }
+        Set<String> advertised =
+                members.stream()
+                        .flatMap(member -> member.getClientURLsList().stream())
+                        .map(Doctor::address)
+                        .collect(Collectors.toSet());
+        visits.forEach((address, visit) -> {
+            if (visit.checkup() == null && !advertised.contains(address)) {
+                findings.add(failed("", visit));
+            }
+        });
+        return findings;
+    }
+
+    private Diagnosis failed(String member, Visit visit) {
+        String keyspace = Questions.keyspace(flags);
+        return Diagnosis.of(
+                Severity.WARNING,
+                "members",
+                "cannot examine " + member + SafeText.of(visit.endpoint() + ": " + visit.failure()),
+                visit.isRefused()
+                        ? "Log in as root, and name a URL of the member itself in --endpoints."
+                        : !keyspace.isEmpty()
+                                ? "See plinth ctl keyspace status " + keyspace + "."
+                                : "Start it. If it runs, name a URL that this machine can reach in --endpoints.");
+    }
+}

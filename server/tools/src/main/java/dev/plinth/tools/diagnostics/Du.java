@@ -1,0 +1,150 @@
+package dev.plinth.tools.diagnostics;
+
+import dev.plinth.mvcc.error.StoreCorruptedException;
+import dev.plinth.mvcc.usage.FileUsage;
+import dev.plinth.mvcc.usage.Usage;
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.options.LockWait;
+import dev.plinth.pagestore.options.Options;
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.diagnostics.Amounts;
+import dev.plinth.server.diagnostics.InsightRequest;
+import dev.plinth.server.diagnostics.SpaceReport;
+import dev.plinth.server.diagnostics.SpaceReport.Share;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.text.Console;
+import dev.plinth.tools.text.WorkProgress;
+import dev.plinth.walio.io.LinuxDisk;
+import dev.plinth.walio.io.SystemClock;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/** {@code plinth ctl du}: asks a member, reads the keys of an etcd, or reads a file. */
+public final class Du {
+    private static final long LOCK_WAIT_NANOS = 1_000_000_000L;
+
+    private final ParsedFlags flags;
+    private final Console console;
+    private final Layout layout;
+    private final InsightRequest request;
+    private final MainStoreNote note = new MainStoreNote();
+
+    /** Checks the flags. */
+    public Du(ParsedFlags flags, Console console) throws ToolFailure, CommandFailure {
+        this.flags = flags;
+        this.console = console;
+        this.layout = Layout.of(flags);
+        this.request = Questions.request(flags, 0);
+        if (flags.isGiven("file") && flags.isGiven("keyspace")) {
+            throw new CommandFailure("give either --file or --keyspace");
+        }
+    }
+
+    /**
+     * Measures and prints.
+     *
+     * @param directory base of a relative {@code --file}
+     */
+    public void run(ClientSettings settings, Path directory) throws ToolFailure {
+        SpaceReport report =
+                flags.isGiven("file")
+                        ? ofFile(directory.resolve(flags.text("file")))
+                        : ofCluster(settings);
+        if (layout == Layout.JSON) {
+            console.println(Layout.json(report));
+        } else {
+            print(report);
+        }
+        if (flags.isGiven("file")) {
+            MainStoreNote.ofDirectory(directory.resolve(flags.text("file")), console, "--file");
+        } else if (!flags.isGiven("keyspace")) {
+            note.print(console, MainStoreNote.FLAG);
+        }
+    }
+
+    private SpaceReport ofCluster(ClientSettings settings) throws ToolFailure {
+        try (EtcdClient client = EtcdClient.connect(settings)) {
+            // The scan has no time limit, so this finds out first whether anybody is there.
+            var _ = note.read(Questions.status(client, flags));
+            SpaceReport report =
+                    Questions.askStore(
+                            client,
+                            flags,
+                            InsightCalls.DU,
+                            request,
+                            flags.isSet("command-timeout") ? Questions.deadline(flags, 0) : null,
+                            SpaceReport.class);
+            if (report != null) {
+                return report;
+            }
+            console.error(
+                    "This server does not measure itself, so du reads all values. For the history, save a snapshot and use --file.");
+            try (WorkProgress progress = WorkProgress.counting(console, "keys")) {
+                return SpaceReport.of(
+                        new RangeScan(client, flags, progress).measure(request), false);
+            }
+        } catch (CallFailure e) {
+            throw ToolFailure.error(e.text());
+        }
+    }
+
+    private SpaceReport ofFile(Path given) throws ToolFailure {
+        Path file =
+                Files.isDirectory(given)
+                        ? given.resolve("member").resolve("snap").resolve("db")
+                        : given;
+        if (!Files.isRegularFile(file)) {
+            throw ToolFailure.error(file + ": no such file");
+        }
+        Options options =
+                Options.etcd()
+                        .withReadOnly(true)
+                        .withLockWait(LockWait.upTo(LOCK_WAIT_NANOS, new SystemClock()));
+        try (Database database = Database.open(new LinuxDisk(), file, options);
+                ReadTransaction read = database.beginRead();
+                WorkProgress progress = WorkProgress.ofBytes(console, "reading")) {
+            long size = read.sizeBytes();
+            Usage usage =
+                    FileUsage.of(
+                            read,
+                            request.levels(),
+                            request.limit(),
+                            done -> progress.update(done, size));
+            return SpaceReport.of(usage, true);
+        } catch (DatabaseException | StoreCorruptedException e) {
+            String reason = String.valueOf(e.getMessage());
+            throw ToolFailure.error(
+                    reason.contains(file.toString()) ? reason : file + ": " + reason);
+        }
+    }
+
+    private void print(SpaceReport report) {
+        List<List<String>> rows = new ArrayList<>();
+        for (Share share : report.prefixes()) {
+            rows.add(row(share, Layout.safe(share.prefix()), report));
+        }
+        if (report.rest().bytes() > 0) {
+            rows.add(row(report.rest(), "(others)", report));
+        }
+        rows.add(row(report.total(), "(total at revision " + report.revision() + ")", report));
+        console.print(layout.draw(List.of("SHARE", "KEYS", "LIVE", "HISTORY", "PREFIX"), rows));
+    }
+
+    private static List<String> row(Share share, String name, SpaceReport report) {
+        return List.of(
+                Amounts.percent((double) share.bytes() / Math.max(1, report.total().bytes())),
+                Amounts.count((double) share.keys()),
+                Amounts.bytes((double) share.liveBytes()),
+                report.history() ? Amounts.bytes((double) share.historyBytes()) : "?",
+                name);
+    }
+}

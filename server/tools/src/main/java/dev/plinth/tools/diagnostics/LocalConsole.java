@@ -1,0 +1,108 @@
+package dev.plinth.tools.diagnostics;
+
+import com.google.protobuf.Message;
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.clients.gateway.ConsoleRelay;
+import dev.plinth.server.clients.http.HttpListener;
+import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.client.PageConnection;
+import dev.plinth.tools.text.Console;
+import io.grpc.MethodDescriptor;
+import io.grpc.StatusException;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.security.SecureRandom;
+import java.util.HexFormat;
+import java.util.concurrent.CountDownLatch;
+
+/** {@code plinth ctl console}: runs a {@link ConsoleRelay} on loopback until the process ends. */
+public final class LocalConsole {
+    private static final int KEY_BYTES = 16;
+
+    /** Measuring a large database takes longer than other calls. */
+    private static final long SLOW_CALL_MILLIS = 300_000;
+
+    private final ParsedFlags flags;
+    private final Console console;
+    private final int port;
+
+    /** Checks the flags. */
+    public LocalConsole(ParsedFlags flags, Console console) throws CommandFailure {
+        this.flags = flags;
+        this.console = console;
+        this.port = flags.count("port", 0, 65_535);
+    }
+
+    /** Serves the console of the first endpoint, until the thread is interrupted. */
+    public void run(ClientSettings settings) throws ToolFailure {
+        ClientSettings first =
+                settings.withEndpoints(settings.endpoints().stream().limit(1).toList());
+        try (EtcdClient client = EtcdClient.connect(first)) {
+            // A wrong certificate or a missing login is easier to understand here than in the page.
+            var _ = Questions.status(client, flags);
+            serve(new Connected(client, flags));
+        } catch (CallFailure e) {
+            throw ToolFailure.error(e.text());
+        }
+    }
+
+    private void serve(Connected member) throws ToolFailure {
+        byte[] secret = new byte[KEY_BYTES];
+        new SecureRandom().nextBytes(secret);
+        String key = HexFormat.of().formatHex(secret);
+        try (SocketLoops loops = SocketLoops.open(1);
+                HttpListener listener =
+                        HttpListener.start(
+                                new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), port),
+                                loops,
+                                null,
+                                new ConsoleRelay(member, key, Thread::startVirtualThread))) {
+            // A browser does not send the part after the hash sign, so it is in no log or referrer.
+            console.println(
+                    "http://127.0.0.1:"
+                            + ((InetSocketAddress) listener.address()).getPort()
+                            + "/console#key="
+                            + key);
+            console.flush();
+            console.error(
+                    "Open this address in a browser. Whoever has it can read what you can read, until you press Ctrl-C.");
+            new CountDownLatch(1).await();
+        } catch (IOException e) {
+            throw ToolFailure.error("cannot listen on 127.0.0.1:" + port + ": " + e.getMessage());
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private record Connected(EtcdClient client, ParsedFlags flags)
+            implements ConsoleRelay.Upstream {
+        @Override
+        public Message call(MethodDescriptor<Message, Message> method, Message request)
+                throws StatusException {
+            boolean isSlow = InsightCalls.SERVICE.equals(method.getServiceName());
+            try {
+                return client.call(
+                        method, request, Questions.deadline(flags, isSlow ? SLOW_CALL_MILLIS : 0));
+            } catch (CallFailure e) {
+                throw e.status().withDescription(e.text()).asException();
+            }
+        }
+
+        @Override
+        public byte[] page(String pathAndQuery) throws IOException {
+            ClientSettings settings = client.settings();
+            return PageConnection.read(
+                    settings.endpoints().getFirst(),
+                    pathAndQuery,
+                    settings,
+                    Questions.timeoutMillis(flags));
+        }
+    }
+}

@@ -1,0 +1,98 @@
+package dev.plinth.tools.diagnostics;
+
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.StatusRequest;
+import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.server.clients.call.OtherStores;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.text.Console;
+import io.grpc.Deadline;
+import java.io.File;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
+
+/**
+ * Tells the user that a command has left the keyspaces out. The note goes to the error stream, and
+ * only if there are keyspaces. Thread-safe.
+ */
+public final class MainStoreNote {
+    /** For the commands that report health, sizes and alarms. */
+    public static final String STATUS = "plinth ctl keyspace status shows them.";
+
+    /** For the commands that also work at a keyspace's address. */
+    public static final String ENDPOINTS = "For one of them, give its address in --endpoints.";
+
+    /** For the commands with that flag. */
+    public static final String FLAG = "For one of them, add --keyspace NAME.";
+
+    /** The command has done its work by then, so a member that has gone must not hold it up. */
+    private static final long ASK_SECONDS = 2;
+
+    private final AtomicLong keyspaces = new AtomicLong();
+
+    /** Learns the number of keyspaces from a member's status, and returns that status. */
+    public StatusResponse read(StatusResponse status) {
+        keyspaces.accumulateAndGet(OtherStores.countIn(status), Math::max);
+        return status;
+    }
+
+    /** Asks for the status, for a command that needs none itself. It is empty after a failure. */
+    public StatusResponse ask(EtcdClient client) {
+        return ask(client, Deadline.after(ASK_SECONDS, TimeUnit.SECONDS));
+    }
+
+    /** The same for a command whose result depends on the status. */
+    public StatusResponse ask(EtcdClient client, Deadline deadline) {
+        try {
+            return read(
+                    client.call(
+                            MaintenanceGrpc.getStatusMethod(),
+                            StatusRequest.getDefaultInstance(),
+                            deadline));
+        } catch (CallFailure _) {
+            return StatusResponse.getDefaultInstance();
+        }
+    }
+
+    /** Asks a member, and prints the note if its cluster has keyspaces. */
+    public static void after(EtcdClient client, Console console, String advice) {
+        MainStoreNote note = new MainStoreNote();
+        var _ = note.ask(client);
+        note.print(console, advice);
+    }
+
+    /** Prints the note if a stopped member's data directory has replicas of keyspaces. */
+    public static void ofDirectory(Path data, Console console, String flag) {
+        Path folder = data.resolve("keyspaces");
+        File[] replicas = folder.toFile().listFiles(each -> new File(each, "member").isDirectory());
+        if (replicas != null) {
+            MainStoreNote note = new MainStoreNote();
+            note.keyspaces.set(
+                    Stream.of(replicas)
+                            .filter(each -> each.getName().matches("[^.]+\\.[0-9a-f]+"))
+                            .count());
+            note.print(
+                    console, "For one of them, give its folder in " + folder + " as " + flag + ".");
+        }
+    }
+
+    /**
+     * Prints the note, if a member has told of keyspaces.
+     *
+     * @param advice a sentence that says how to do the same for the keyspaces
+     */
+    public void print(Console console, String advice) {
+        long count = keyspaces.get();
+        if (count > 0) {
+            console.flush();
+            console.error(
+                    "Note: this covers only the main store, and leaves out "
+                            + count
+                            + (count == 1 ? " keyspace. " : " keyspaces. ")
+                            + advice);
+        }
+    }
+}

@@ -1,0 +1,70 @@
+package dev.plinth.tools.diagnostics;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.api.mvccpb.KeyValue;
+import dev.plinth.mvcc.usage.Usage;
+import dev.plinth.mvcc.usage.UsageTally;
+import dev.plinth.server.diagnostics.InsightRequest;
+import dev.plinth.server.key.KeyBytes;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.text.WorkProgress;
+
+/**
+ * Measures live keys with nothing but etcd's API. It reads them at one revision, one page after the
+ * other. A page is small at first, and grows while the values are small.
+ */
+record RangeScan(EtcdClient client, ParsedFlags flags, WorkProgress progress) {
+    private static final int PAGE_KEYS_MIN = 8;
+    private static final int PAGE_KEYS_MAX = 2048;
+    private static final long PAGE_BYTES = 4 << 20;
+
+    Usage measure(InsightRequest request) throws CallFailure {
+        ByteString prefix = ByteString.copyFrom(request.prefixBytes());
+        RangeRequest all =
+                RangeRequest.newBuilder()
+                        .setKey(prefix.isEmpty() ? KeyBytes.ZERO : prefix)
+                        .setRangeEnd(KeyBytes.prefixEnd(prefix))
+                        .setSerializable(true)
+                        .build();
+        RangeResponse counted = read(all.toBuilder().setCountOnly(true).build());
+        long revision = counted.getHeader().getRevision();
+        RangeRequest fixed = all.toBuilder().setRevision(revision).build();
+        return UsageTally.of(
+                request.levels(),
+                request.limit(),
+                revision,
+                tally -> scan(fixed, counted.getCount(), tally));
+    }
+
+    private void scan(RangeRequest all, long keys, UsageTally tally) throws CallFailure {
+        RangeRequest.Builder next = all.toBuilder().setLimit(PAGE_KEYS_MIN);
+        long done = 0;
+        while (true) {
+            RangeResponse page = read(next.build());
+            for (KeyValue pair : page.getKvsList()) {
+                tally.add(pair.getKey().toByteArray(), pair.getValue().size(), true);
+            }
+            done += page.getKvsCount();
+            progress.update(done, keys);
+            if (!page.getMore() || page.getKvsCount() == 0) {
+                return;
+            }
+            long fitting = PAGE_BYTES * page.getKvsCount() / page.getSerializedSize();
+            next.setKey(page.getKvsList().getLast().getKey().concat(KeyBytes.ZERO))
+                    .setLimit(
+                            Math.clamp(
+                                    Math.min(fitting, 2 * next.getLimit()),
+                                    PAGE_KEYS_MIN,
+                                    PAGE_KEYS_MAX));
+        }
+    }
+
+    private RangeResponse read(RangeRequest request) throws CallFailure {
+        return client.call(KVGrpc.getRangeMethod(), request, Questions.deadline(flags, 0));
+    }
+}

@@ -1,0 +1,122 @@
+package dev.plinth.tools.diagnostics;
+
+import dev.plinth.api.etcdserverpb.Member;
+import dev.plinth.server.diagnostics.Amounts;
+import dev.plinth.server.diagnostics.Checkup;
+import dev.plinth.server.diagnostics.Diagnosis;
+import dev.plinth.server.diagnostics.latency.SlowCallReport;
+import dev.plinth.server.diagnostics.latency.SlowCallReport.Overlap;
+import dev.plinth.server.diagnostics.latency.SlowCallReport.Row;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What {@code doctor --slow-calls} prints.
+ *
+ * @param missing why other members are not among them
+ */
+record SlowCallTables(List<OfMember> members, List<String> missing) {
+    /**
+     * One member's part.
+     *
+     * @param slowCalls null if it keeps no record
+     */
+    record OfMember(String name, String id, @Nullable SlowCallReport slowCalls) {}
+
+    private static final String LEGEND =
+            """
+            Times are medians. An overlap is no proof: suspect what meets far more of the slow calls than of all time.
+            * is only known to have happened in the same second.
+            """;
+
+    static SlowCallTables of(
+            List<Member> members, Collection<Checkup> examined, List<Diagnosis> missing) {
+        return new SlowCallTables(
+                examined.stream()
+                        .map(checkup ->
+                                new OfMember(
+                                        Findings.name(checkup.member(), members),
+                                        checkup.member(),
+                                        checkup.slowCalls()))
+                        .sorted(Comparator.comparing(OfMember::name))
+                        .toList(),
+                missing.stream().map(Diagnosis::text).toList());
+    }
+
+    String text(Layout layout) {
+        StringBuilder text = new StringBuilder();
+        boolean hasTable = false;
+        for (OfMember member : members) {
+            SlowCallReport report = member.slowCalls();
+            text.append(Layout.safe(member.name()))
+                    .append(": ")
+                    .append(summary(report))
+                    .append('\n');
+            if (report != null && !report.causes().isEmpty()) {
+                hasTable = true;
+                text.append(tables(report, layout)).append('\n');
+            }
+        }
+        missing.forEach(reason -> text.append(Layout.safe(reason)).append('\n'));
+        return text + (hasTable ? LEGEND : "");
+    }
+
+    private static String summary(@Nullable SlowCallReport report) {
+        if (report == null) {
+            return "no record of slow calls: keyspaces keep none, and that of the main store needs a direct connection to Plinth 0.4.0 or later";
+        }
+        String period = " in the last " + Amounts.seconds((double) report.seconds());
+        if (report.calls() == 0) {
+            return "no reads or writes" + period;
+        }
+        return "%s reads and writes%s, p50 %s, p99 %s, longest %s; examined %s of the slowest 1 %%"
+                .formatted(
+                        Amounts.count((double) report.calls()),
+                        period,
+                        millis(report.p50Millis()),
+                        millis(report.p99Millis()),
+                        millis(report.longestMillis()),
+                        Amounts.count(report.examined()));
+    }
+
+    private static String tables(SlowCallReport report, Layout layout) {
+        String causes =
+                layout.draw(
+                        List.of("SHARE", "CALL", "OF THAT", "CAUSE (MEANWHILE)"),
+                        report.causes().stream().map(SlowCallTables::cells).toList());
+        if (report.overlaps().isEmpty()) {
+            return causes;
+        }
+        return causes
+                + layout.draw(
+                        List.of("SLOW CALLS", "ALL TIME", "PER SECOND", "MEANWHILE"),
+                        report.overlaps().stream().map(SlowCallTables::cells).toList());
+    }
+
+    private static List<String> cells(Row row) {
+        String meanwhile =
+                row.meanwhile().stream()
+                        .map(part -> part.activity() + " " + Amounts.percent(part.share()))
+                        .collect(Collectors.joining(", "));
+        return List.of(
+                Amounts.percent(row.share()),
+                millis(row.callMillis()),
+                millis(row.causeMillis()),
+                Layout.safe(row.cause() + (meanwhile.isEmpty() ? "" : " (" + meanwhile + ")")));
+    }
+
+    private static List<String> cells(Overlap row) {
+        return List.of(
+                Amounts.percent(row.share()),
+                Amounts.percent(row.shareOfTime()),
+                millis(row.millisPerSecond()),
+                Layout.safe(row.activity()) + (row.isSampled() ? " *" : ""));
+    }
+
+    private static String millis(double millis) {
+        return Amounts.seconds(millis / 1000);
+    }
+}

@@ -1,0 +1,268 @@
+package dev.plinth.tools.diagnostics;
+
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.diagnostics.Amounts;
+import dev.plinth.server.diagnostics.InsightRequest;
+import dev.plinth.server.diagnostics.TrafficReport;
+import dev.plinth.server.diagnostics.TrafficRow;
+import dev.plinth.tools.cli.CommandFailure;
+import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.text.Console;
+import io.grpc.Deadline;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * {@code plinth ctl top}: has all endpoints count an interval at the same time, and adds them up.
+ */
+public final class Top {
+    private static final String CLEAR_SCREEN = "\033[H\033[J";
+
+    /** Rows beyond those shown, so that a name that is small on one member still gets its sum. */
+    private static final int SPARE_ROWS = 100;
+
+    /** A member that needs {@code top} is often overloaded, and responds late. */
+    private static final long OVERLOAD_MILLIS = 25_000;
+
+    /** The values of {@code --sort}. */
+    private enum Order {
+        SHARE,
+        CALLS,
+        IN,
+        OUT,
+        BYTES,
+        TIME,
+        WATCHERS;
+
+        long figure(TrafficRow row) {
+            return switch (this) {
+                case SHARE -> 0; // the order in which the rows are already
+                case CALLS -> row.calls();
+                case IN -> row.receivedBytes();
+                case OUT -> row.sentBytes();
+                case BYTES -> row.bytes();
+                case TIME -> row.nanos();
+                case WATCHERS -> row.watchers();
+            };
+        }
+    }
+
+    /** What an endpoint has returned: one of the two. */
+    private record Outcome(@Nullable TrafficReport report, String failure) {}
+
+    private final ParsedFlags flags;
+    private final Console console;
+    private final Layout layout;
+    private final Order order;
+    private final int intervals;
+    private final int rows;
+    private final InsightRequest request;
+    private final MainStoreNote note = new MainStoreNote();
+    private final Map<String, EtcdClient> clients = new ConcurrentHashMap<>();
+
+    /** Checks the flags. */
+    public Top(ParsedFlags flags, Console console) throws ToolFailure, CommandFailure {
+        this.flags = flags;
+        this.console = console;
+        this.layout = Layout.of(flags);
+        this.order =
+                flags.choice("sort", Order.values(), one -> one.name().toLowerCase(Locale.ROOT));
+        this.intervals = flags.count("count", 0);
+        long millis = TimeUnit.NANOSECONDS.toMillis(flags.nanos("interval"));
+        if (millis < InsightRequest.MILLIS_MIN || millis > InsightRequest.MILLIS_MAX) {
+            throw new CommandFailure("--interval must be between 100ms and 1m");
+        }
+        InsightRequest shown = Questions.request(flags, (int) millis);
+        this.rows = shown.limit();
+        this.request =
+                new InsightRequest(
+                        shown.prefix(), shown.depth(), Math.max(rows, SPARE_ROWS), shown.millis());
+    }
+
+    /** Prints intervals until their number is reached, or no endpoint responds. */
+    public void run(ClientSettings settings) throws ToolFailure {
+        List<String> endpoints = settings.endpoints().stream().distinct().toList();
+        try {
+            for (int done = 0; intervals == 0 || done < intervals; done++) {
+                show(Questions.inParallel(endpoints, endpoint -> ask(settings, endpoint)));
+            }
+        } finally {
+            clients.values().forEach(EtcdClient::close);
+        }
+    }
+
+    private Outcome ask(ClientSettings settings, String endpoint) {
+        try {
+            EtcdClient client = clients.get(endpoint);
+            if (client == null) {
+                client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)));
+                clients.put(endpoint, client);
+                // An endpoint that is down must not hold up the others for long.
+                var _ = note.read(Questions.status(client, flags));
+            }
+            long patience = flags.isSet("command-timeout") ? 0 : OVERLOAD_MILLIS;
+            Deadline deadline = Questions.deadline(flags, request.millis() + patience);
+            TrafficReport report =
+                    Questions.askStore(
+                            client,
+                            flags,
+                            InsightCalls.TOP,
+                            request,
+                            deadline,
+                            TrafficReport.class);
+            return new Outcome(
+                    report,
+                    endpoint
+                            + ": this server does not count its calls; top needs a member that runs Plinth");
+        } catch (CallFailure e) {
+            EtcdClient failed = clients.remove(endpoint);
+            if (failed != null) {
+                failed.close();
+            }
+            return new Outcome(null, endpoint + ": " + e.text());
+        }
+    }
+
+    private void show(List<Outcome> outcomes) throws ToolFailure {
+        TrafficReport sum = null;
+        List<String> failures = new ArrayList<>();
+        for (Outcome outcome : outcomes) {
+            TrafficReport report = outcome.report();
+            if (report == null) {
+                failures.add(Layout.safe(outcome.failure()));
+            } else if (sum == null) {
+                sum = report;
+            } else if (!sum.members().containsAll(report.members())) {
+                // A member with several URLs counts once.
+                sum = sum.plus(report);
+            }
+        }
+        if (sum == null) {
+            throw ToolFailure.error(String.join("\n", failures));
+        }
+        TrafficReport shown =
+                new TrafficReport(
+                        sum.members(),
+                        sum.seconds(),
+                        sum.sampled(),
+                        sum.total(),
+                        first(sum.users()),
+                        first(sum.addresses()),
+                        first(sum.prefixes()));
+        if (layout == Layout.JSON) {
+            console.println(Layout.json(shown));
+        } else {
+            boolean isLive = intervals != 1 && console.isOutputTerminal();
+            console.print(
+                    (isLive ? CLEAR_SCREEN : "")
+                            + screen(shown, layout)
+                            + (isLive || intervals == 1 ? "" : "\n"));
+        }
+        console.flush();
+        failures.forEach(console::error);
+        if (!flags.isGiven("keyspace")) {
+            note.print(console, MainStoreNote.FLAG);
+        }
+    }
+
+    private List<TrafficRow> first(List<TrafficRow> all) {
+        return all.stream()
+                .sorted(Comparator.comparingLong(row -> -order.figure(row)))
+                .limit(rows)
+                .toList();
+    }
+
+    static String screen(TrafficReport report, Layout layout) {
+        TrafficRow total = report.total();
+        int members = report.members().size();
+        return "%s in %s: %s calls/s, %s/s in, %s/s out, %s watchers%s\n\n"
+                        .formatted(
+                                members == 1
+                                        ? "member " + Layout.safe(report.members().getFirst())
+                                        : members + " members",
+                                Amounts.seconds(report.seconds()),
+                                rate(total.calls(), report),
+                                Amounts.bytes(total.receivedBytes() / report.seconds()),
+                                Amounts.bytes(total.sentBytes() / report.seconds()),
+                                Amounts.count((double) total.watchers()),
+                                report.sampled() ? " (from a sample)" : "")
+                + String.join(
+                        "\n",
+                        table("USER", report.users(), "(no name)", report, layout),
+                        table("ADDRESS", report.addresses(), "(unknown)", report, layout),
+                        table("PREFIX", report.prefixes(), "(no key)", report, layout));
+    }
+
+    private static String table(
+            String title,
+            List<TrafficRow> shown,
+            String nameless,
+            TrafficReport report,
+            Layout layout) {
+        List<List<String>> lines = new ArrayList<>();
+        for (TrafficRow row : shown) {
+            lines.add(
+                    withWaits(
+                            report,
+                            wait(row),
+                            List.of(
+                                    Amounts.percent(row.shareOf(report.total())),
+                                    rate(row.calls(), report),
+                                    rate(row.failed(), report),
+                                    Amounts.bytes(row.receivedBytes() / report.seconds()),
+                                    Amounts.bytes(row.sentBytes() / report.seconds()),
+                                    row.calls() == 0
+                                            ? "-"
+                                            : Amounts.seconds(row.nanos() / 1e9 / row.calls()),
+                                    Amounts.count((double) row.watchers()),
+                                    row.name().isEmpty() ? nameless : Layout.safe(row.name()))));
+        }
+        return layout.draw(
+                withWaits(
+                        report,
+                        "WAIT/CALL",
+                        List.of(
+                                "SHARE",
+                                "CALLS/S",
+                                "FAILED/S",
+                                "IN/S",
+                                "OUT/S",
+                                "TIME/CALL",
+                                "WATCHERS",
+                                title)),
+                lines);
+    }
+
+    /** Adds a cell in front of the watchers, but only if calls were held back. */
+    private static List<String> withWaits(TrafficReport report, String cell, List<String> line) {
+        List<String> cells = new ArrayList<>(line);
+        if (report.total().waitedNanos() > 0) {
+            cells.add(cells.size() - 2, cell);
+        }
+        return cells;
+    }
+
+    private static String wait(TrafficRow row) {
+        return row.waitedNanos() == 0
+                ? "-"
+                : Amounts.seconds(row.waitedNanos() / 1e9 / row.calls());
+    }
+
+    /** A single call in a long interval must not look like none. */
+    private static String rate(long calls, TrafficReport report) {
+        double rate = calls / report.seconds();
+        return calls > 0 && rate < 9.95
+                ? String.format(Locale.ROOT, "%.1f", Math.max(0.1, rate))
+                : Amounts.count(rate);
+    }
+}

@@ -1,5 +1,0 @@
-/** Tests of {@code du}, {@code top}, {@code doctor} and {@code console}. */
-@NullMarked
-package dev.plinth.tools.insight;
-
-import org.jspecify.annotations.NullMarked;
