@@ -3,7 +3,6 @@ package dev.plinth.server.config;
 import dev.plinth.server.json.JsonStrings;
 import java.math.BigInteger;
 import java.util.List;
-import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
@@ -28,18 +27,13 @@ public sealed interface FlagSyntax {
 
     /** A boolean. On the command line, its value can only follow after {@code =}. */
     record Bool() implements FlagSyntax {
-        private static final Set<String> TRUE = Set.of("1", "t", "T", "TRUE", "true", "True");
-        private static final Set<String> FALSE = Set.of("0", "f", "F", "FALSE", "false", "False");
-
         @Override
         public String check(String text) {
-            if (TRUE.contains(text)) {
-                return "true";
+            Boolean value = GoBoolean.parse(text);
+            if (value == null) {
+                throw new IllegalArgumentException("parse error");
             }
-            if (FALSE.contains(text)) {
-                return "false";
-            }
-            throw new IllegalArgumentException("parse error");
+            return value.toString();
         }
     }
 

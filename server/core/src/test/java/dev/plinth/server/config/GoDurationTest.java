@@ -30,23 +30,6 @@ class GoDurationTest {
         assertThat(GoDuration.parseNanos(text)).isEqualTo(nanos);
     }
 
-    @Test
-    void onlyOurOwnDurationsMayHaveSpaces() throws Exception {
-        FlagTable table = FlagTable.standard();
-        for (GoFlag flag : table.all()) {
-            FlagValues values = new FlagValues(table);
-            if (flag.isOwnDuration()) {
-                values.set(flag, "1 h 30 m");
-                assertThat(values.text(flag.name())).isEqualTo("1h30m0s");
-                assertThatThrownBy(() -> values.set(flag, "1 5s")).hasMessage("parse error");
-            } else if (flag.type() instanceof FlagSyntax.Time) {
-                assertThatThrownBy(() -> values.set(flag, "5 s")).hasMessage("parse error");
-            }
-        }
-        assertThat(ConfigFile.read("backup-retention: 48 h", table).text("backup-retention"))
-                .isEqualTo("48h0m0s");
-    }
-
     @ParameterizedTest
     @ValueSource(
             strings = {

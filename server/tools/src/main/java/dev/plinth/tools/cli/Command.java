@@ -1,6 +1,5 @@
 package dev.plinth.tools.cli;
 
-import dev.plinth.server.config.Build;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -123,7 +122,8 @@ public final class Command {
 
     /** Adds the flags {@code --version} and {@code -V}, which print Plinth's version. */
     public Command plinthVersion() {
-        return version("Plinth " + Build.OWN.version(), "V");
+        String release = Command.class.getPackage().getImplementationVersion();
+        return version("Plinth " + (release == null ? "development" : release), "V");
     }
 
     /** Requires the full names of subcommands. Otherwise, a unique prefix is enough. */

@@ -1,6 +1,6 @@
 package dev.plinth.tools.cli;
 
-import dev.plinth.server.config.FlagSyntax;
+import dev.plinth.server.config.GoBoolean;
 import dev.plinth.server.config.GoDuration;
 
 /** The type of a flag's value, with pflag's name for it. */
@@ -70,11 +70,11 @@ public enum FlagType {
     }
 
     static boolean parseBool(String value) {
-        try {
-            return Boolean.parseBoolean(new FlagSyntax.Bool().check(value));
-        } catch (IllegalArgumentException e) {
+        Boolean parsed = GoBoolean.parse(value);
+        if (parsed == null) {
             throw new IllegalArgumentException(
-                    "strconv.ParseBool: parsing " + GoText.quote(value) + ": invalid syntax", e);
+                    "strconv.ParseBool: parsing " + GoText.quote(value) + ": invalid syntax");
         }
+        return parsed;
     }
 }

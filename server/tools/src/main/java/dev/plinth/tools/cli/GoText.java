@@ -1,6 +1,5 @@
 package dev.plinth.tools.cli;
 
-import dev.plinth.pagestore.format.KeyText;
 import dev.plinth.server.json.JsonStrings;
 import dev.plinth.tools.text.RawText;
 import java.nio.charset.StandardCharsets;
@@ -48,7 +47,7 @@ public final class GoText {
             case '\t' -> quoted.append("\\t");
             case 0x0B -> quoted.append("\\v");
             default -> {
-                if (KeyText.isPrintable(codePoint)) {
+                if (isPrintable(codePoint)) {
                     quoted.appendCodePoint(codePoint);
                 } else if (codePoint < 0x80) {
                     quoted.append(String.format(Locale.ROOT, "\\x%02x", codePoint));
@@ -59,6 +58,22 @@ public final class GoText {
                 }
             }
         }
+    }
+
+    /** Like {@code strconv.IsPrint}. */
+    private static boolean isPrintable(int codePoint) {
+        return switch (Character.getType(codePoint)) {
+            case Character.CONTROL,
+                    Character.FORMAT,
+                    Character.SURROGATE,
+                    Character.PRIVATE_USE,
+                    Character.UNASSIGNED,
+                    Character.LINE_SEPARATOR,
+                    Character.PARAGRAPH_SEPARATOR ->
+                    false;
+            case Character.SPACE_SEPARATOR -> codePoint == ' ';
+            default -> true;
+        };
     }
 
     /** Formats a JSON string like Go's {@code encoding/json}, which also escapes HTML. */

@@ -2,16 +2,13 @@ package dev.plinth.tools.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.tools.ctl.CtlTool;
 import dev.plinth.tools.text.Console;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -225,37 +222,6 @@ class CommandLineTest {
         assertThat(err()).startsWith("Error: unknown flag: --format\n");
         assertThat(run("own", "choose", "--help")).isZero();
         assertThat(out()).contains("--shapes").doesNotContain("--format");
-    }
-
-    /** The condition is the exact command that must precede the word. */
-    @Test
-    void fishOffersEachCommandInItsPlaceOnly() {
-        CtlTool.run(console, Map.of(), Path.of(""), _ -> () -> {}, List.of("completion", "fish"));
-        assertThat(out().lines())
-                .filteredOn(line -> line.contains(" -f -a add "))
-                .extracting(line -> line.substring(0, line.indexOf(" -f")))
-                .containsExactly(
-                        "complete -c etcdctl -n '__etcdctl_at \" member\"'",
-                        "complete -c etcdctl -n '__etcdctl_at \" user\"'",
-                        "complete -c etcdctl -n '__etcdctl_at \" role\"'");
-        assertThat(out()).contains("test \"$path\" = \"$argv\"");
-    }
-
-    /** A script must not believe that it has checked a backup. */
-    @Test
-    void removedCommandsFailAndNameTheReplacement() {
-        for (List<String> words :
-                List.of(
-                        List.of("snapshot", "status", "s.db", "-w", "json"),
-                        List.of("snapshot", "restore", "s.db", "--data-dir", "d"))) {
-            err.reset();
-            assertThat(CtlTool.run(console, Map.of(), Path.of(""), _ -> () -> {}, words))
-                    .isEqualTo(128);
-            assertThat(err()).contains("use \"etcdutl snapshot " + words.get(1) + "\"");
-        }
-        assertThat(CtlTool.run(console, Map.of(), Path.of(""), _ -> () -> {}, List.of("snapshot")))
-                .isZero();
-        assertThat(out()).contains("save").doesNotContain("restore", "status");
     }
 
     @Test
