@@ -25,7 +25,7 @@
     </dependency>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-tools</artifactId>
+      <artifactId>plinth-cli</artifactId>
       <version>${project.version}</version>
     </dependency>
     <dependency>
@@ -40,13 +40,6 @@
     <dependency>
       <groupId>com.google.code.gson</groupId>
       <artifactId>gson</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-core</artifactId>
-      <version>${project.version}</version>
-      <type>test-jar</type>
-      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>dev.plinth</groupId>

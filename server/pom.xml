@@ -16,7 +16,9 @@
   <modules>
     <module>api</module>
     <module>common</module>
+    <module>cli</module>
     <module>report</module>
+    <module>bolt</module>
     <module>client</module>
     <module>transport</module>
     <module>core</module>

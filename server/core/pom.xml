@@ -30,6 +30,11 @@
     </dependency>
     <dependency>
       <groupId>dev.plinth</groupId>
+      <artifactId>plinth-cli</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
       <artifactId>plinth-mvcc</artifactId>
       <version>${project.version}</version>
     </dependency>
@@ -250,7 +255,7 @@
             <configuration>
               <includeScope>runtime</includeScope>
               <includeGroupIds>dev.plinth,io.netty</includeGroupIds>
-              <excludeArtifactIds>plinth-server-api,plinth-server-common,plinth-server-transport</excludeArtifactIds>
+              <excludeArtifactIds>plinth-cli,plinth-server-api,plinth-server-common,plinth-server-transport</excludeArtifactIds>
               <outputDirectory>${dist}/lib/modules</outputDirectory>
               <overWriteSnapshots>true</overWriteSnapshots>
             </configuration>

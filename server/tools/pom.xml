@@ -10,7 +10,7 @@
   </parent>
 
   <artifactId>plinth-server-tools</artifactId>
-  <name>Plinth tools: ctl, util, bolt, the dumps and cluster</name>
+  <name>Plinth tools: ctl, util, the dumps and cluster</name>
 
   <dependencies>
     <dependency>
@@ -47,6 +47,18 @@
       <groupId>dev.plinth</groupId>
       <artifactId>plinth-report</artifactId>
       <version>${project.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-cli</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+    <!-- Goes to lib/tools with the other tools. -->
+    <dependency>
+      <groupId>dev.plinth</groupId>
+      <artifactId>plinth-bolt</artifactId>
+      <version>${project.version}</version>
+      <scope>runtime</scope>
     </dependency>
     <dependency>
       <groupId>io.netty</groupId>
@@ -133,7 +145,7 @@
             </goals>
             <configuration>
               <includeScope>runtime</includeScope>
-              <includeArtifactIds>plinth-client,plinth-report,HdrHistogram</includeArtifactIds>
+              <includeArtifactIds>plinth-bolt,plinth-client,plinth-report,HdrHistogram</includeArtifactIds>
               <outputDirectory>${dist}/lib/tools</outputDirectory>
               <overWriteSnapshots>true</overWriteSnapshots>
             </configuration>

@@ -1,17 +1,17 @@
 package dev.plinth.nativebench;
 
 import com.google.gson.stream.JsonWriter;
+import dev.plinth.cli.ArgumentCount;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.IoAction;
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.nativebench.calls.CallBench;
 import dev.plinth.nativebench.calls.CallCost;
 import dev.plinth.nativebench.report.IndentedJson;
 import dev.plinth.report.ProgressBar;
-import dev.plinth.tools.cli.ArgumentCount;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.IoAction;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;

@@ -1,13 +1,13 @@
 package dev.plinth.nativebench;
 
+import dev.plinth.cli.ArgumentCount;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.IoAction;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.nativebench.report.StorageText;
-import dev.plinth.tools.cli.ArgumentCount;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.IoAction;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.check.LinuxSystemView;
 import dev.plinth.walio.check.StorageInspector;
 import dev.plinth.walio.check.StorageReport;

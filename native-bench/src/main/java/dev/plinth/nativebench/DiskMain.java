@@ -1,11 +1,11 @@
 package dev.plinth.nativebench;
 
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandLine;
-import dev.plinth.tools.cli.HelpCommand;
-import dev.plinth.tools.cli.ManualCommand;
-import dev.plinth.tools.text.Console;
-import dev.plinth.tools.text.ProcessWords;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandLine;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.HelpCommand;
+import dev.plinth.cli.ManualCommand;
+import dev.plinth.cli.ProcessWords;
 import java.util.List;
 
 /** {@code plinth disk}: checks and measures this machine's storage for a member's log. */

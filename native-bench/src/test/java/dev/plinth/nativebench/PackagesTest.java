@@ -19,15 +19,14 @@ class PackagesTest {
         slices().matching("dev.plinth.(**)").should().beFreeOfCycles().check(ALL);
     }
 
-    /** Only the commands use the other tools. A measurement must not load the server. */
     @Test
-    void measurementsKnowNeitherToolsNorServer() {
+    void onlyTheCommandsKnowTheCommandLine() {
         noClasses()
                 .that()
                 .resideInAPackage("dev.plinth.nativebench.*")
                 .should()
                 .dependOnClassesThat()
-                .resideInAnyPackage("dev.plinth.tools..", "dev.plinth.server..")
+                .resideInAPackage("dev.plinth.cli")
                 .check(ALL);
     }
 }

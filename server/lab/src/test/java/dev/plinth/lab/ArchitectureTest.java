@@ -53,6 +53,9 @@ class ArchitectureTest {
                                 "dev.plinth.keyspaces",
                                 "dev.plinth.client",
                                 "dev.plinth.report",
+                                "dev.plinth.text",
+                                "dev.plinth.cli",
+                                "dev.plinth.bolt",
                                 "dev.plinth.tools",
                                 "dev.plinth.proxy",
                                 "dev.plinth.lab");
@@ -88,6 +91,36 @@ class ArchitectureTest {
                 .should()
                 .onlyDependOnClassesThat()
                 .resideInAnyPackage("dev.plinth.report..", "java..", "org.jspecify..")
+                .check(all);
+    }
+
+    @Test
+    void parserKnowsTheJdkAlone() {
+        classes()
+                .that()
+                .resideInAnyPackage("dev.plinth.cli", "dev.plinth.text")
+                .should()
+                .onlyDependOnClassesThat()
+                .resideInAnyPackage("dev.plinth.cli", "dev.plinth.text", "java..", "org.jspecify..")
+                .check(all);
+    }
+
+    @Test
+    void boltKnowsThePageStoreAndTheParserAlone() {
+        classes()
+                .that()
+                .resideInAPackage("dev.plinth.bolt")
+                .should()
+                .onlyDependOnClassesThat()
+                .resideInAnyPackage(
+                        "dev.plinth.bolt",
+                        "dev.plinth.cli",
+                        "dev.plinth.text",
+                        "dev.plinth.pagestore..",
+                        "dev.plinth.walio.io",
+                        "java..",
+                        "jdk.jfr",
+                        "org.jspecify..")
                 .check(all);
     }
 
@@ -272,7 +305,11 @@ class ArchitectureTest {
                 List.of("dev.plinth.server..", "dev.plinth.client..", "dev.plinth.tools.."),
                 "dev.plinth.proxy..",
                 "dev.plinth.lab..");
-        forbid(List.of("dev.plinth.server.."), "dev.plinth.tools..", "dev.plinth.client..");
+        forbid(
+                List.of("dev.plinth.server.."),
+                "dev.plinth.tools..",
+                "dev.plinth.cli",
+                "dev.plinth.client..");
     }
 
     /** They share only command lines, output, connections and local members with the tools. */
@@ -282,7 +319,7 @@ class ArchitectureTest {
                 List.of("dev.plinth.proxy..", "dev.plinth.lab.."),
                 "dev.plinth.tools.ctl..",
                 "dev.plinth.tools.util..",
-                "dev.plinth.tools.bolt..",
+                "dev.plinth.bolt..",
                 "dev.plinth.tools.dump..");
         forbid(List.of("dev.plinth.proxy.."), "dev.plinth.lab..");
         forbid(List.of("dev.plinth.lab.."), "dev.plinth.proxy..");

@@ -1,9 +1,9 @@
 package dev.plinth.proxy;
 
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.FlagType;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.FlagType;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import java.util.ArrayList;
 import java.util.List;
 

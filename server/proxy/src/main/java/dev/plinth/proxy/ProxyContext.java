@@ -1,10 +1,10 @@
 package dev.plinth.proxy;
 
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.boot.discovery.NameService;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.secrets.Secrets;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
+import dev.plinth.text.Secrets;
 import java.util.ArrayList;
 import java.util.List;
 

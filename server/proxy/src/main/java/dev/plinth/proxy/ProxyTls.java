@@ -1,5 +1,6 @@
 package dev.plinth.proxy;
 
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.client.engine.TlsFiles;
 import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.files.CredentialFiles;
@@ -11,7 +12,6 @@ import dev.plinth.server.tls.ServerTls;
 import dev.plinth.server.tls.TlsException;
 import dev.plinth.server.x509.CertificateNames;
 import dev.plinth.server.x509.RefusedCertificate;
-import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.client.TlsFlags;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,5 +1,9 @@
 package dev.plinth.proxy;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandLine;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ProcessWords;
 import dev.plinth.server.boot.discovery.DnsNameService;
 import dev.plinth.server.boot.process.InitDaemon;
 import dev.plinth.server.boot.process.LogSetup;
@@ -8,10 +12,6 @@ import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.SinkLoggerFinder;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandLine;
-import dev.plinth.tools.text.Console;
-import dev.plinth.tools.text.ProcessWords;
 import java.util.List;
 
 /**

@@ -1,5 +1,8 @@
 package dev.plinth.proxy;
 
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.client.engine.EventLoops;
 import dev.plinth.server.boot.discovery.DiscoveryException;
 import dev.plinth.server.boot.discovery.SrvClients;
@@ -11,9 +14,6 @@ import dev.plinth.server.outbound.Routes;
 import dev.plinth.server.outbound.Sockets;
 import dev.plinth.server.pem.PemException;
 import dev.plinth.server.pem.PemKeys;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import io.netty.channel.Channel;
 import io.netty.util.concurrent.Future;
 import java.io.IOException;

@@ -2,10 +2,10 @@ package dev.plinth.proxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.tools.ctl.CtlTool;
 import dev.plinth.tools.replay.TestServer;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.peers.Launcher;
 import dev.plinth.walio.peers.Peers;
 import java.io.ByteArrayOutputStream;

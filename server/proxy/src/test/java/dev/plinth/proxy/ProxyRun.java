@@ -1,10 +1,10 @@
 package dev.plinth.proxy;
 
+import dev.plinth.cli.Console;
 import dev.plinth.server.boot.discovery.NameService;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
-import dev.plinth.tools.text.Console;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;

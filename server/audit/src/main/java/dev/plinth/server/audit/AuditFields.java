@@ -1,8 +1,8 @@
 package dev.plinth.server.audit;
 
 import com.google.protobuf.ByteString;
-import dev.plinth.server.json.JsonStrings;
 import dev.plinth.server.observability.SafeText;
+import dev.plinth.text.JsonStrings;
 
 /**
  * Builds one line of JSON. Empty texts and zeros are left out. Everything from a client passes

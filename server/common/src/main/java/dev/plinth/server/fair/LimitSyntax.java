@@ -1,6 +1,6 @@
 package dev.plinth.server.fair;
 
-import dev.plinth.server.json.JsonStrings;
+import dev.plinth.text.JsonStrings;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -7,7 +7,6 @@ import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.clients.status.DiskWatchdog;
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.consensus.Consensus;
@@ -17,6 +16,7 @@ import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.auth.Passwords;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.storage.WalEntryLog;
+import dev.plinth.text.GoDuration;
 import java.security.SecureRandom;
 import java.util.function.UnaryOperator;
 

@@ -4,6 +4,7 @@ import static dev.plinth.server.config.ConfigException.refuseIf;
 
 import dev.plinth.server.config.FeatureGates.Gate;
 import dev.plinth.server.files.DataDirPath;
+import dev.plinth.text.GoDuration;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.InetAddress;

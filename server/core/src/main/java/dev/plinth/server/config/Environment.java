@@ -1,6 +1,6 @@
 package dev.plinth.server.config;
 
-import dev.plinth.server.secrets.Secrets;
+import dev.plinth.text.Secrets;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

@@ -1,6 +1,9 @@
 package dev.plinth.server.config;
 
-import dev.plinth.server.json.JsonStrings;
+import dev.plinth.text.GoBoolean;
+import dev.plinth.text.GoDuration;
+import dev.plinth.text.GoInteger;
+import dev.plinth.text.JsonStrings;
 import java.math.BigInteger;
 import java.util.List;
 import java.util.stream.Collectors;

@@ -1,5 +1,6 @@
 package dev.plinth.server.config;
 
+import dev.plinth.text.GoDuration;
 import java.util.concurrent.TimeUnit;
 
 /**

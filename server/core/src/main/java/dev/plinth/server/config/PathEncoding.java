@@ -3,6 +3,7 @@ package dev.plinth.server.config;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.plinth.text.FileErrors;
 import java.io.IOException;
 import java.net.URLDecoder;
 import java.nio.file.Files;
@@ -46,7 +47,7 @@ public final class PathEncoding {
 
     static void checkEscapes(String flag, String path) throws ConfigException {
         if (!hasValidEscapes(path)) {
-            throw new ConfigException("--" + flag + ": " + refusal(path));
+            throw new ConfigException("--" + flag + ": " + FileErrors.notUtf8(path));
         }
     }
 
@@ -66,17 +67,8 @@ public final class PathEncoding {
     /** Checks a path from the command line or the environment. */
     public static void check(String flag, String path) throws ConfigException {
         if (path.indexOf('\uFFFD') >= 0 && !wasTyped(path)) {
-            throw new ConfigException("--" + flag + ": " + refusal(path));
+            throw new ConfigException("--" + flag + ": " + FileErrors.notUtf8(path));
         }
-    }
-
-    /** The cause and the remedy, in one line. */
-    public static String refusal(String path) {
-        return "UTF-8".equals(System.getProperty("sun.jnu.encoding"))
-                ? "the path %s is not valid UTF-8, so Java cannot open it; rename it, or use a symbolic link to it"
-                        .formatted(path)
-                : "Java cannot open the path %s without a UTF-8 locale; install the locale C.UTF-8"
-                        .formatted(path);
     }
 
     /** Whether the process was given exactly this text. U+FFFD is a valid character too. */

@@ -1,5 +1,6 @@
 package dev.plinth.server.config;
 
+import dev.plinth.text.GoInteger;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.util.Map;

@@ -1,7 +1,7 @@
 package dev.plinth.server.observability;
 
-import dev.plinth.server.config.GoDuration;
-import dev.plinth.server.json.JsonStrings;
+import dev.plinth.text.GoDuration;
+import dev.plinth.text.JsonStrings;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;

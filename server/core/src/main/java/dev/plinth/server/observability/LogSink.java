@@ -1,6 +1,6 @@
 package dev.plinth.server.observability;
 
-import dev.plinth.server.json.JsonStrings;
+import dev.plinth.text.JsonStrings;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;

@@ -2,6 +2,7 @@ package dev.plinth.server.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.text.GoDuration;
 import java.lang.reflect.RecordComponent;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

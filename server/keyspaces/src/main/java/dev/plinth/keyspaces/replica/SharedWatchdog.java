@@ -2,7 +2,7 @@ package dev.plinth.keyspaces.replica;
 
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.clients.status.DiskWatchdog;
-import dev.plinth.server.config.GoDuration;
+import dev.plinth.text.GoDuration;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.Clock;
 import java.util.Set;

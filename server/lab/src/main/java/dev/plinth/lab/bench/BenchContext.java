@@ -1,9 +1,9 @@
 package dev.plinth.lab.bench;
 
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,12 +1,12 @@
 package dev.plinth.lab.bench;
 
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.Credentials;
 import dev.plinth.tools.client.TlsFlags;
-import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;

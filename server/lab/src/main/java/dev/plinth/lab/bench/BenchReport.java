@@ -1,6 +1,6 @@
 package dev.plinth.lab.bench;
 
-import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
 import java.util.ArrayList;

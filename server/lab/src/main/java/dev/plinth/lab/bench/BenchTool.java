@@ -1,16 +1,16 @@
 package dev.plinth.lab.bench;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandLine;
+import dev.plinth.cli.CompletionCommand;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.HelpCommand;
+import dev.plinth.cli.ManualCommand;
+import dev.plinth.cli.ProcessWords;
 import dev.plinth.lab.compare.PeerCommands;
 import dev.plinth.lab.keyspaces.KeyspacesCommand;
 import dev.plinth.lab.restarts.RestartsCommand;
 import dev.plinth.server.handshake.JdkSettings;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandLine;
-import dev.plinth.tools.cli.CompletionCommand;
-import dev.plinth.tools.cli.HelpCommand;
-import dev.plinth.tools.cli.ManualCommand;
-import dev.plinth.tools.text.Console;
-import dev.plinth.tools.text.ProcessWords;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.nio.file.Path;

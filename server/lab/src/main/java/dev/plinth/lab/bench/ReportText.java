@@ -1,7 +1,7 @@
 package dev.plinth.lab.bench;
 
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.observability.TextForm;
+import dev.plinth.text.GoDuration;
 import dev.plinth.tools.load.Latencies;
 import dev.plinth.tools.load.SecondSeries;
 import java.util.Locale;

@@ -1,5 +1,9 @@
 package dev.plinth.lab.bench;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.StoreOptions;
 import dev.plinth.mvcc.WriteView;
@@ -8,10 +12,6 @@ import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.pagestore.Database;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.cluster.Folders;
 import dev.plinth.tools.load.Latencies;
 import dev.plinth.walio.io.Clock;

@@ -1,7 +1,7 @@
 package dev.plinth.lab.bench;
 
+import dev.plinth.cli.Console;
 import dev.plinth.tools.load.LoadRun;
-import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.WorkProgress;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;

@@ -1,5 +1,11 @@
 package dev.plinth.lab.compare;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.lab.compare.GoLoad.Case;
 import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.conditions.CtlProgram;
@@ -8,12 +14,6 @@ import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.lab.tables.RatioFiles;
 import dev.plinth.lab.tables.Ratios;
 import dev.plinth.lab.tables.RunsTable;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

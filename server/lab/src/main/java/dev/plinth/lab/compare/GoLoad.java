@@ -1,11 +1,11 @@
 package dev.plinth.lab.compare;
 
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.counts.ContextSwitches;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;

@@ -1,5 +1,10 @@
 package dev.plinth.lab.compare;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.client.Bytes;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.lab.conditions.Conditions;
@@ -7,11 +12,6 @@ import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.conditions.RunningCluster;
 import dev.plinth.lab.kubernetes.ClusterLoad;
 import dev.plinth.lab.kubernetes.RequestTimes;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
 import java.util.ArrayList;

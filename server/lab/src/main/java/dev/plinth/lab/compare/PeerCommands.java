@@ -1,7 +1,7 @@
 package dev.plinth.lab.compare;
 
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Console;
 import java.util.stream.Stream;
 
 /** The commands of {@code plinth bench} that start the servers themselves. */

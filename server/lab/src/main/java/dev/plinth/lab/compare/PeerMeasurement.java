@@ -1,14 +1,14 @@
 package dev.plinth.lab.compare;
 
+import dev.plinth.cli.ArgumentCount;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.IoAction;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.lab.tables.ComparisonTable;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
-import dev.plinth.tools.cli.ArgumentCount;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.IoAction;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,17 +1,17 @@
 package dev.plinth.lab.compare;
 
 import com.google.protobuf.MessageLite;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.lab.compare.Footprint.Resident;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.Workload;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.cluster.Folders;
 import dev.plinth.tools.load.LoadResult;
-import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

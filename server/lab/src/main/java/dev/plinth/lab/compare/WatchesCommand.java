@@ -1,15 +1,15 @@
 package dev.plinth.lab.compare;
 
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.WatchFanOut;
 import dev.plinth.lab.load.Workload;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;

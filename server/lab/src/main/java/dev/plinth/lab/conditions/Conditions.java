@@ -1,8 +1,8 @@
 package dev.plinth.lab.conditions;
 
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
 import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.regex.Matcher;

@@ -1,9 +1,9 @@
 package dev.plinth.lab.conditions;
 
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.TlsConfig;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

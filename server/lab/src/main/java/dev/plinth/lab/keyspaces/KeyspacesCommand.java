@@ -1,5 +1,10 @@
 package dev.plinth.lab.keyspaces;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.lab.compare.Contest;
 import dev.plinth.lab.compare.PeerCluster;
@@ -11,12 +16,7 @@ import dev.plinth.lab.load.OpenWatches;
 import dev.plinth.lab.load.PacedPuts;
 import dev.plinth.lab.load.Workload.Requests;
 import dev.plinth.lab.tables.Spread;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.load.Latencies;
-import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.WorkProgress;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,5 +1,10 @@
 package dev.plinth.lab.restarts;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.lab.compare.Contest;
 import dev.plinth.lab.compare.GoLoad;
 import dev.plinth.lab.compare.PeerCluster;
@@ -11,11 +16,6 @@ import dev.plinth.lab.tables.ComparisonTable;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.lab.tables.RunsTable;
 import dev.plinth.lab.torture.cluster.MemberProgram;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

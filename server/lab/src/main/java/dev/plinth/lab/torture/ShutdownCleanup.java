@@ -1,8 +1,8 @@
 package dev.plinth.lab.torture;
 
+import dev.plinth.cli.Console;
 import dev.plinth.lab.torture.cluster.ProcessGuardian;
 import dev.plinth.tools.cluster.Folders;
-import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;

@@ -1,5 +1,12 @@
 package dev.plinth.lab.torture;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandLine;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.lab.torture.cluster.FreezableDisk;
 import dev.plinth.lab.torture.cluster.MemberProgram;
 import dev.plinth.lab.torture.cluster.ProcessGuardian;
@@ -8,14 +15,7 @@ import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.faults.Fault;
 import dev.plinth.lab.torture.traffic.TrafficKind;
 import dev.plinth.server.files.AbsolutePath;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandLine;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.cluster.Folders;
-import dev.plinth.tools.text.Console;
-import dev.plinth.tools.text.ProcessWords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,9 +2,9 @@ package dev.plinth.lab.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.tools.replay.TestServer;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.SystemClock;
 import dev.plinth.walio.peers.Launcher;
 import java.io.ByteArrayOutputStream;

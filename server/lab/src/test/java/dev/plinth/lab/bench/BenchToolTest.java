@@ -2,7 +2,7 @@ package dev.plinth.lab.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Console;
 import dev.plinth.walio.io.SystemClock;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;

@@ -2,9 +2,9 @@ package dev.plinth.lab.keyspaces;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandLine;
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandLine;
+import dev.plinth.cli.Console;
 import dev.plinth.walio.peers.Launcher;
 import dev.plinth.walio.peers.Peers;
 import java.io.ByteArrayOutputStream;

@@ -1,11 +1,11 @@
 package dev.plinth.steward.autopilot;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Space;
 import dev.plinth.steward.survey.Survey;
+import dev.plinth.text.GoDuration;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 

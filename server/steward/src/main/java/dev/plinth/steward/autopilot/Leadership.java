@@ -1,10 +1,10 @@
 package dev.plinth.steward.autopilot;
 
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
+import dev.plinth.text.GoDuration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;

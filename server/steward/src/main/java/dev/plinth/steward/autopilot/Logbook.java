@@ -1,12 +1,12 @@
 package dev.plinth.steward.autopilot;
 
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.observability.Counter;
 import dev.plinth.server.observability.Gauge;
 import dev.plinth.server.observability.Labeled;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.steward.survey.AutopilotStatus;
+import dev.plinth.text.GoDuration;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;

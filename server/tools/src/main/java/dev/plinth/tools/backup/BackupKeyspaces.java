@@ -1,5 +1,6 @@
 package dev.plinth.tools.backup;
 
+import dev.plinth.cli.Console;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
@@ -14,7 +15,6 @@ import dev.plinth.server.backup.restore.HistoryChoice.Extent;
 import dev.plinth.server.backup.restore.Replay;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;

@@ -1,5 +1,7 @@
 package dev.plinth.tools.backup;
 
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.StoredCatalog;
@@ -8,8 +10,6 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.observability.SafeText;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;

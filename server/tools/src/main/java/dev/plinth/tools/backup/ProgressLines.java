@@ -1,6 +1,6 @@
 package dev.plinth.tools.backup;
 
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Console;
 import dev.plinth.walio.io.Clock;
 import java.util.concurrent.TimeUnit;
 

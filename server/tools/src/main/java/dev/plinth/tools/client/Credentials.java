@@ -1,6 +1,6 @@
 package dev.plinth.tools.client;
 
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Console;
 import java.io.IOException;
 
 /**

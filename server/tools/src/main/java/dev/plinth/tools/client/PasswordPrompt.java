@@ -1,6 +1,6 @@
 package dev.plinth.tools.client;
 
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Console;
 import dev.plinth.tools.text.InputLines;
 import dev.plinth.walio.io.TerminalEcho;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package dev.plinth.tools.client;
 
 import dev.plinth.client.engine.TlsFiles;
-import dev.plinth.tools.text.FileErrors;
+import dev.plinth.text.FileErrors;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Path;

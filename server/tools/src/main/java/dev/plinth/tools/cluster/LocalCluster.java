@@ -1,8 +1,8 @@
 package dev.plinth.tools.cluster;
 
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.cli.Console;
 import dev.plinth.server.files.AbsolutePath;
-import dev.plinth.tools.text.Console;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -6,10 +6,10 @@ import dev.plinth.api.etcdserverpb.AuthGrpc;
 import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
 import dev.plinth.api.etcdserverpb.AuthStatusRequest;
 import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.print.Printer;
 

@@ -1,9 +1,9 @@
 package dev.plinth.tools.ctl;
 
-import dev.plinth.tools.cli.ArgumentCount;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.ArgumentCount;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.tools.diagnostics.AutopilotControl;
 
 /** Declares {@code autopilot}. Every start of the tool runs this, so it has no lambdas. */

@@ -1,10 +1,10 @@
 package dev.plinth.tools.ctl;
 
-import dev.plinth.tools.cli.ArgumentCount;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.ArgumentCount;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.diagnostics.BackupControl;
 import dev.plinth.tools.keyspace.KeyspaceBackups;

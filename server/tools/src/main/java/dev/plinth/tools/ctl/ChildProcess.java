@@ -1,10 +1,10 @@
 package dev.plinth.tools.ctl;
 
-import dev.plinth.tools.cli.GoText;
-import dev.plinth.tools.cli.UserVariables;
-import dev.plinth.tools.text.Console;
-import dev.plinth.tools.text.ProcessWords;
-import dev.plinth.tools.text.RawText;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.GoText;
+import dev.plinth.cli.ProcessWords;
+import dev.plinth.cli.UserVariables;
+import dev.plinth.text.RawText;
 import dev.plinth.walio.io.ChildProgram;
 import dev.plinth.walio.io.PosixException;
 import java.io.IOException;

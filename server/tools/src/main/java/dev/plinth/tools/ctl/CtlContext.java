@@ -1,20 +1,20 @@
 package dev.plinth.tools.ctl;
 
 import com.google.protobuf.Message;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.boot.discovery.DiscoveryException;
 import dev.plinth.server.boot.discovery.DnsNameService;
 import dev.plinth.server.boot.discovery.SrvClients;
-import dev.plinth.server.secrets.Secrets;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.text.Secrets;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.Credentials;
 import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.print.OutputFormat;
 import dev.plinth.tools.print.Printer;
-import dev.plinth.tools.text.Console;
 import io.grpc.MethodDescriptor;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,12 +1,12 @@
 package dev.plinth.tools.ctl;
 
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.print.OutputFormat;
 import dev.plinth.tools.print.Printer;
-import dev.plinth.tools.text.Console;
 import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import java.util.concurrent.TimeUnit;

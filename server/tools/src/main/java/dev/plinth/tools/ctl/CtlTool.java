@@ -1,15 +1,15 @@
 package dev.plinth.tools.ctl;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandLine;
+import dev.plinth.cli.CompletionCommand;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.HelpCommand;
+import dev.plinth.cli.HelpText;
+import dev.plinth.cli.ManualCommand;
+import dev.plinth.cli.ProcessWords;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.handshake.JdkSettings;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandLine;
-import dev.plinth.tools.cli.CompletionCommand;
-import dev.plinth.tools.cli.HelpCommand;
-import dev.plinth.tools.cli.HelpText;
-import dev.plinth.tools.cli.ManualCommand;
-import dev.plinth.tools.text.Console;
-import dev.plinth.tools.text.ProcessWords;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;

@@ -2,11 +2,11 @@ package dev.plinth.tools.ctl;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.queue.ContenderQueue;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.LeaseSession;
 import dev.plinth.tools.client.QueueStore;

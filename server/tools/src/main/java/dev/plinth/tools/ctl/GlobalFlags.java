@@ -1,9 +1,9 @@
 package dev.plinth.tools.ctl;
 
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.client.engine.TlsFiles;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.Credentials;
 import dev.plinth.tools.client.TlsFlags;

@@ -1,18 +1,18 @@
 package dev.plinth.tools.ctl;
 
+import dev.plinth.cli.ArgumentCount;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.diagnostics.InsightRequest;
-import dev.plinth.tools.cli.ArgumentCount;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.diagnostics.Doctor;
 import dev.plinth.tools.diagnostics.Du;
 import dev.plinth.tools.diagnostics.LocalConsole;
 import dev.plinth.tools.diagnostics.Top;
-import dev.plinth.tools.text.Console;
 
 /**
  * Declares {@code du}, {@code top}, {@code doctor} and {@code console}. Every start of the tool

@@ -6,11 +6,11 @@ import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.plinth.api.etcdserverpb.LeaseLeasesRequest;
 import dev.plinth.api.etcdserverpb.LeaseRevokeRequest;
 import dev.plinth.api.etcdserverpb.LeaseTimeToLiveRequest;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.KeepAliveResponses;
 

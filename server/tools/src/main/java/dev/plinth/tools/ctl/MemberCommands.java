@@ -8,13 +8,13 @@ import dev.plinth.api.etcdserverpb.MemberListRequest;
 import dev.plinth.api.etcdserverpb.MemberPromoteRequest;
 import dev.plinth.api.etcdserverpb.MemberRemoveRequest;
 import dev.plinth.api.etcdserverpb.MemberUpdateRequest;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.config.ListenUrl;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.print.Printer;
-import dev.plinth.tools.text.Console;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,8 +1,8 @@
 package dev.plinth.tools.ctl;
 
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.GoNumbers;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.GoNumbers;
+import dev.plinth.cli.ToolFailure;
 
 /** Parses numbers among the arguments of commands. */
 final class Numbers {

@@ -1,7 +1,7 @@
 package dev.plinth.tools.ctl;
 
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.client.engine.TlsFiles;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.PageConnection;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

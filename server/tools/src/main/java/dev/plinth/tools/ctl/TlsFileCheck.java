@@ -2,12 +2,12 @@ package dev.plinth.tools.ctl;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.files.CredentialFiles;
 import dev.plinth.server.x509.Authorities;
 import dev.plinth.server.x509.Identity;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.text.FileErrors;
 import dev.plinth.tools.direct.NativeTls;
-import dev.plinth.tools.text.FileErrors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

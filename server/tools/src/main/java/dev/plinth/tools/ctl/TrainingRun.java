@@ -1,10 +1,10 @@
 package dev.plinth.tools.ctl;
 
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ProcessWords;
 import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.server.ports.FreePorts;
 import dev.plinth.server.x509.Authorities;
-import dev.plinth.tools.text.Console;
-import dev.plinth.tools.text.ProcessWords;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;

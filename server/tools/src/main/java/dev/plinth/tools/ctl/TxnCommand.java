@@ -1,10 +1,10 @@
 package dev.plinth.tools.ctl;
 
 import dev.plinth.api.etcdserverpb.KVGrpc;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 
 /** The command {@code txn}: reads a transaction from the input, and runs it. */
 record TxnCommand(CtlContext context) {

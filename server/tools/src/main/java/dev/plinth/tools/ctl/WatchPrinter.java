@@ -2,10 +2,10 @@ package dev.plinth.tools.ctl;
 
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
-import dev.plinth.tools.cli.GoText;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.GoText;
+import dev.plinth.cli.ToolFailure;
+import dev.plinth.text.RawText;
 import dev.plinth.tools.client.WatchUpdate;
-import dev.plinth.tools.text.RawText;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;

@@ -1,8 +1,8 @@
 package dev.plinth.tools.ctl;
 
-import dev.plinth.tools.cli.GoText;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.GoText;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import java.util.List;
 import java.util.Map;
 

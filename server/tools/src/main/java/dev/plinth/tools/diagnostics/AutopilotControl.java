@@ -1,17 +1,17 @@
 package dev.plinth.tools.diagnostics;
 
 import com.google.protobuf.StringValue;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.steward.survey.AutopilotStatus;
 import dev.plinth.steward.survey.AutopilotStatus.Member;
 import dev.plinth.steward.survey.AutopilotStatus.State;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.print.Table;
-import dev.plinth.tools.text.Console;
 import io.grpc.MethodDescriptor;
 import java.util.List;
 import java.util.Map;

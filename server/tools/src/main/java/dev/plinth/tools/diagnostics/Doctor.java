@@ -1,6 +1,10 @@
 package dev.plinth.tools.diagnostics;
 
 import dev.plinth.api.etcdserverpb.Member;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.diagnostics.Checkup;
 import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.diagnostics.Diagnosis.Severity;
@@ -10,11 +14,7 @@ import dev.plinth.server.diagnostics.latency.SlowCallReport;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.state.cluster.MemberIds;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.ClientSettings;
-import dev.plinth.tools.text.Console;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,5 +1,9 @@
 package dev.plinth.tools.diagnostics;
 
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.mvcc.usage.FileUsage;
 import dev.plinth.mvcc.usage.Usage;
@@ -13,13 +17,9 @@ import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.diagnostics.InsightRequest;
 import dev.plinth.server.diagnostics.SpaceReport;
 import dev.plinth.server.diagnostics.SpaceReport.Share;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.WorkProgress;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;

@@ -1,9 +1,9 @@
 package dev.plinth.tools.diagnostics;
 
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.observability.SafeText;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.print.Table;
 import java.util.Arrays;
 import java.util.List;

@@ -1,18 +1,18 @@
 package dev.plinth.tools.diagnostics;
 
 import com.google.protobuf.Message;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.gateway.ConsoleRelay;
 import dev.plinth.server.clients.http.HttpListener;
 import dev.plinth.server.clients.listener.SocketLoops;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.client.PageConnection;
-import dev.plinth.tools.text.Console;
 import io.grpc.MethodDescriptor;
 import io.grpc.StatusException;
 import java.io.IOException;

@@ -1,17 +1,17 @@
 package dev.plinth.tools.diagnostics;
 
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.diagnostics.InsightRequest;
 import dev.plinth.server.diagnostics.TrafficReport;
 import dev.plinth.server.diagnostics.TrafficRow;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.text.Console;
 import io.grpc.Deadline;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -7,7 +7,7 @@ import dev.plinth.api.authpb.Role;
 import dev.plinth.api.authpb.User;
 import dev.plinth.api.leasepb.Lease;
 import dev.plinth.api.mvccpb.KeyValue;
-import dev.plinth.tools.cli.GoText;
+import dev.plinth.cli.GoText;
 import dev.plinth.tools.decode.KubernetesValue;
 import dev.plinth.tools.decode.UndecodableException;
 import java.nio.ByteBuffer;

@@ -1,6 +1,6 @@
 package dev.plinth.tools.dump;
 
-import dev.plinth.tools.cli.UserVariables;
+import dev.plinth.cli.UserVariables;
 import java.io.BufferedReader;
 import java.io.BufferedWriter;
 import java.io.IOException;

@@ -1,9 +1,9 @@
 package dev.plinth.tools.dump;
 
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandLine;
-import dev.plinth.tools.text.Console;
-import dev.plinth.tools.text.ProcessWords;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandLine;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ProcessWords;
 import java.io.InputStream;
 import java.util.List;
 

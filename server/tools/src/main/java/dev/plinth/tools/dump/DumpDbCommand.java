@@ -1,17 +1,17 @@
 package dev.plinth.tools.dump;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.GoText;
+import dev.plinth.cli.ToolCommand;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.files.DataDirPath;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.GoText;
-import dev.plinth.tools.cli.ToolCommand;
-import dev.plinth.tools.cli.ToolFailure;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Locale;

@@ -2,6 +2,9 @@ package dev.plinth.tools.dump;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.GoText;
+import dev.plinth.cli.ProcessWords;
 import dev.plinth.raft.ConfState;
 import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.server.config.FlagException;
@@ -10,12 +13,9 @@ import dev.plinth.server.config.FlagSyntax;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.config.GoFlag;
-import dev.plinth.server.config.PathEncoding;
 import dev.plinth.server.files.DataDirPath;
 import dev.plinth.server.state.cluster.ConfStateJson;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.GoText;
-import dev.plinth.tools.text.ProcessWords;
+import dev.plinth.text.FileErrors;
 import dev.plinth.walio.LogEntry;
 import dev.plinth.walio.LogState;
 import dev.plinth.walio.Replay;
@@ -115,7 +115,7 @@ public final class DumpLogs {
             context.log(String.valueOf(e.getMessage()));
             return 1;
         } catch (InvalidPathException e) {
-            context.log(PathEncoding.refusal(e.getInput()));
+            context.log(FileErrors.notUtf8(e.getInput()));
             return 1;
         } finally {
             context.out().flush();

@@ -1,8 +1,8 @@
 package dev.plinth.tools.dump;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
 import dev.plinth.mvcc.backend.BackendHash;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
 import java.io.IOException;
 
 /** {@code hash}: prints the storage hash, which leaves out data that may differ between members. */

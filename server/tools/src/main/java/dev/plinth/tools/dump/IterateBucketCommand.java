@@ -1,12 +1,12 @@
 package dev.plinth.tools.dump;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Flag;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Cursor;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.text.RawText;
+import dev.plinth.text.RawText;
 import java.io.IOException;
 import java.lang.foreign.ValueLayout;
 

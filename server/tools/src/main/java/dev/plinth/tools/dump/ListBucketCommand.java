@@ -1,8 +1,8 @@
 package dev.plinth.tools.dump;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
 import dev.plinth.pagestore.Cursor;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
 import java.io.IOException;
 
 /** {@code list-bucket}: prints the names of the buckets. */

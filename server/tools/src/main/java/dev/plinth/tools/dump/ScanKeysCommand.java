@@ -1,13 +1,13 @@
 package dev.plinth.tools.dump;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.GoNumbers;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.inspect.RawPages;
 import dev.plinth.pagestore.inspect.RawRun;
 import dev.plinth.pagestore.inspect.SavedChecksums;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.GoNumbers;
 import dev.plinth.tools.dump.BucketDecoder.RevisionBytes;
 import java.io.IOException;
 

@@ -1,5 +1,6 @@
 package dev.plinth.tools.keyspace;
 
+import dev.plinth.cli.Console;
 import dev.plinth.keyspaces.admin.KeyspaceEntry;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.Outcome;
@@ -7,7 +8,6 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.tools.diagnostics.Layout;
-import dev.plinth.tools.text.Console;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;

@@ -1,5 +1,8 @@
 package dev.plinth.tools.keyspace;
 
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.admin.Change;
 import dev.plinth.keyspaces.admin.Change.Action;
 import dev.plinth.keyspaces.admin.KeyspaceEntry;
@@ -14,9 +17,6 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.server.state.result.RefusedException;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.diagnostics.Layout;

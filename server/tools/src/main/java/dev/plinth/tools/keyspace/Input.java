@@ -1,10 +1,10 @@
 package dev.plinth.tools.keyspace;
 
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Policy.Decision;
-import dev.plinth.server.config.GoDuration;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.ParsedFlags;
+import dev.plinth.text.GoDuration;
 import dev.plinth.tools.diagnostics.Layout;
 import java.math.BigDecimal;
 import java.net.IDN;

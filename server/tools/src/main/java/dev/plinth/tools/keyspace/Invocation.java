@@ -1,14 +1,14 @@
 package dev.plinth.tools.keyspace;
 
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.state.result.RefusedException;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.diagnostics.Layout;
 import dev.plinth.tools.diagnostics.Questions;
-import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.InputLines;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,5 +1,6 @@
 package dev.plinth.tools.keyspace;
 
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.KeyspaceEntry;
 import dev.plinth.keyspaces.admin.MemberReport;
@@ -8,7 +9,6 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.backup.BackupReport;
 import dev.plinth.server.backup.BackupStatus;
 import dev.plinth.server.clients.api.InsightCalls;
-import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;

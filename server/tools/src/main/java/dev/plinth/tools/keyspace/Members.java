@@ -1,11 +1,11 @@
 package dev.plinth.tools.keyspace;
 
 import com.google.protobuf.StringValue;
+import dev.plinth.cli.ParsedFlags;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.x509.CertificateNames;
-import dev.plinth.tools.cli.ParsedFlags;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;

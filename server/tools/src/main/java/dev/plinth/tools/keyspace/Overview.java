@@ -2,6 +2,7 @@ package dev.plinth.tools.keyspace;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.admin.KeyspaceEntry;
 import dev.plinth.keyspaces.admin.Lookup;
 import dev.plinth.keyspaces.admin.MemberReport;
@@ -12,7 +13,6 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.state.result.RefusedException;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.diagnostics.Layout;
 import dev.plinth.tools.print.Table;

@@ -1,12 +1,12 @@
 package dev.plinth.tools.keyspace;
 
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.admin.Change;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.MainAccess;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.Outcome;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.diagnostics.Questions;
 import io.grpc.Deadline;

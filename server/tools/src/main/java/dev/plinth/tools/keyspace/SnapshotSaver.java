@@ -1,12 +1,12 @@
 package dev.plinth.tools.keyspace;
 
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.admin.Lookup;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.ReplicaReport;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.state.result.RefusedException;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.diagnostics.Layout;
 import dev.plinth.tools.text.SnapshotFile;

@@ -2,10 +2,10 @@ package dev.plinth.tools.keyspace;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.SnapshotResponse;
+import dev.plinth.cli.Console;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.SnapshotDigest;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.WorkProgress;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -25,9 +25,9 @@ import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
 import dev.plinth.api.mvccpb.KeyValue;
-import dev.plinth.server.config.GoDuration;
-import dev.plinth.tools.cli.GoText;
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.GoText;
+import dev.plinth.text.GoDuration;
 import java.util.List;
 
 /** Prints one line {@code "Name" : value} per field. */

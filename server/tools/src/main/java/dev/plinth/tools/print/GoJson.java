@@ -5,7 +5,7 @@ import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.ResponseOp;
-import dev.plinth.tools.cli.GoText;
+import dev.plinth.cli.GoText;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.plinth.tools.print;
 
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ToolFailure;
 
 /** Creates printers by the names of output formats. */
 public final class OutputFormat {

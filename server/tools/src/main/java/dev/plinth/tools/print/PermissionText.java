@@ -2,7 +2,7 @@ package dev.plinth.tools.print;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.server.key.KeyBytes;
-import dev.plinth.tools.text.RawText;
+import dev.plinth.text.RawText;
 
 /** Formats key ranges for permissions. */
 public final class PermissionText {

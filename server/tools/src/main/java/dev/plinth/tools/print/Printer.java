@@ -24,7 +24,7 @@ import dev.plinth.api.etcdserverpb.PutResponse;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.etcdserverpb.WatchResponse;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.ToolFailure;
 import java.util.List;
 
 /**

@@ -6,7 +6,7 @@ import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.plinth.api.etcdserverpb.LeaseLeasesResponse;
 import dev.plinth.api.etcdserverpb.LeaseTimeToLiveResponse;
 import dev.plinth.api.etcdserverpb.WatchResponse;
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Console;
 
 /**
  * Prints the encoded response without a newline. For responses about leases it prints only the

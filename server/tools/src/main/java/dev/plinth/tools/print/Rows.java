@@ -2,8 +2,8 @@ package dev.plinth.tools.print;
 
 import dev.plinth.api.etcdserverpb.Member;
 import dev.plinth.api.etcdserverpb.StatusResponse;
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.observability.ByteSizes;
+import dev.plinth.text.GoDuration;
 import java.util.ArrayList;
 import java.util.List;
 

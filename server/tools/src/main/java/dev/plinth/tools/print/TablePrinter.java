@@ -1,7 +1,7 @@
 package dev.plinth.tools.print;
 
 import dev.plinth.api.etcdserverpb.MemberListResponse;
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Console;
 import java.util.List;
 
 /** Prints tables, for the few responses that are lists. */

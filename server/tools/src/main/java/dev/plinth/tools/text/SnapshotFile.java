@@ -1,5 +1,6 @@
 package dev.plinth.tools.text;
 
+import dev.plinth.text.FileErrors;
 import dev.plinth.walio.io.LinuxDisk;
 import java.io.IOException;
 import java.nio.channels.FileChannel;

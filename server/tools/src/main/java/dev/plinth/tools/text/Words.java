@@ -1,5 +1,6 @@
 package dev.plinth.tools.text;
 
+import dev.plinth.text.RawText;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,5 +1,6 @@
 package dev.plinth.tools.text;
 
+import dev.plinth.cli.Console;
 import dev.plinth.report.ProgressBar;
 import java.util.Locale;
 

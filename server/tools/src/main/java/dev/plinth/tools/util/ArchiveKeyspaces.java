@@ -1,10 +1,10 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.SnapshotArchive;
-import dev.plinth.tools.cli.ToolFailure;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,5 +1,10 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.ArgumentCount;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.mvcc.backend.Backend;
@@ -16,11 +21,6 @@ import dev.plinth.tools.backup.DatabaseBuilder;
 import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.LeftOut;
 import dev.plinth.tools.backup.RestoredAccess;
-import dev.plinth.tools.cli.ArgumentCount;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

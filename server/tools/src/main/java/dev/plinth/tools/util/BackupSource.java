@@ -1,5 +1,9 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.Console;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.backup.archive.Archive;
@@ -16,10 +20,6 @@ import dev.plinth.server.backup.restore.Replay;
 import dev.plinth.tools.backup.BackupKeyspaces;
 import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.ProgressLines;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
 import dev.plinth.tools.text.TimeText;
 import dev.plinth.tools.text.WorkProgress;
 import dev.plinth.walio.io.Clock;

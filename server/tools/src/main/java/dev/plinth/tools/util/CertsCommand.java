@@ -1,5 +1,8 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.config.ConfigFile;
 import dev.plinth.server.config.ConfigRules;
@@ -12,9 +15,6 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.tls.CertificateAudit;
 import dev.plinth.server.tls.CertificateAudit.Finding;
 import dev.plinth.server.tls.CertificateAudit.Level;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,9 +1,9 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;

@@ -1,5 +1,9 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.mvcc.HashResult;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.StoreOptions;
@@ -9,15 +13,11 @@ import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.pagestore.error.DatabaseException;
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.observability.ByteSizes;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.text.FileErrors;
+import dev.plinth.text.GoDuration;
 import dev.plinth.tools.diagnostics.MainStoreNote;
-import dev.plinth.tools.text.FileErrors;
 import dev.plinth.tools.text.WorkProgress;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,9 +1,9 @@
 package dev.plinth.tools.util;
 
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.tools.decode.KubernetesValue;
 import dev.plinth.tools.decode.UndecodableException;
 import dev.plinth.tools.text.InputLines;

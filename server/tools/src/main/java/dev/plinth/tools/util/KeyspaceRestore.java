@@ -2,6 +2,7 @@ package dev.plinth.tools.util;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.pagestore.error.DatabaseException;
@@ -17,7 +18,6 @@ import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.KeyspaceSource.LackingException;
 import dev.plinth.tools.backup.KeyspaceSource.State;
 import dev.plinth.tools.backup.RevisionBump;
-import dev.plinth.tools.cli.ToolFailure;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;

@@ -1,5 +1,6 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.pagestore.Database;
@@ -10,7 +11,6 @@ import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.storage.RestoredDatabase;
 import dev.plinth.server.state.storage.WalMetadata;
-import dev.plinth.tools.cli.ToolFailure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,6 +3,7 @@ package dev.plinth.tools.util;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.cli.Console;
 import dev.plinth.keyspaces.catalog.CatalogRows;
 import dev.plinth.keyspaces.catalog.CatalogStore;
 import dev.plinth.keyspaces.catalog.Keyspace;
@@ -16,7 +17,6 @@ import dev.plinth.server.backup.restore.HistorySurvey;
 import dev.plinth.server.backup.restore.Replay;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
-import dev.plinth.tools.text.Console;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;

@@ -1,18 +1,18 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.GoNumbers;
+import dev.plinth.cli.GoText;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.backend.StorageVersion;
 import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.pagestore.error.DatabaseException;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.CommandFailure;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.GoNumbers;
-import dev.plinth.tools.cli.GoText;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.diagnostics.MainStoreNote;
 import dev.plinth.tools.text.WorkProgress;
 import java.io.IOException;

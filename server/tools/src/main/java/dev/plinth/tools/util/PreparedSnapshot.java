@@ -1,13 +1,13 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.tools.backup.LogReplay;
 import dev.plinth.tools.backup.RevisionBump;
 import dev.plinth.tools.backup.SnapshotArchive;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;

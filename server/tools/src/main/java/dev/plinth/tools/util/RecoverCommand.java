@@ -1,15 +1,15 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.ArgumentCount;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
-import dev.plinth.tools.cli.ArgumentCount;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

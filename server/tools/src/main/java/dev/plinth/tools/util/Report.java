@@ -1,6 +1,6 @@
 package dev.plinth.tools.util;
 
-import dev.plinth.tools.cli.GoText;
+import dev.plinth.cli.GoText;
 import dev.plinth.tools.print.Table;
 import java.util.ArrayList;
 import java.util.List;

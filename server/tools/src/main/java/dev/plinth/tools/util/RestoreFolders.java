@@ -1,11 +1,11 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.storage.DataDir;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.FileErrors;
+import dev.plinth.text.FileErrors;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.nio.channels.Channels;

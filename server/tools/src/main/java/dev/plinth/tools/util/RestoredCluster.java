@@ -1,5 +1,7 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.config.InitialCluster;
 import dev.plinth.server.config.ListenUrl;
@@ -7,8 +9,6 @@ import dev.plinth.server.replication.peer.http.PeerUrl;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -1,10 +1,10 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.state.snapshot.SavedSnapshot;
+import dev.plinth.text.FileErrors;
 import dev.plinth.tools.backup.SnapshotArchive;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
-import dev.plinth.tools.text.FileErrors;
 import dev.plinth.tools.text.WorkProgress;
 import java.io.EOFException;
 import java.io.IOException;

@@ -1,5 +1,9 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.StoredCatalog;
@@ -26,10 +30,6 @@ import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.LeftOut;
 import dev.plinth.tools.backup.RestoredAccess;
 import dev.plinth.tools.backup.SnapshotArchive;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.walio.WalOptions;
 import java.io.IOException;
 import java.nio.file.Path;

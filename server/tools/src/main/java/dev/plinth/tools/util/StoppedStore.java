@@ -1,12 +1,12 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.tools.backup.LogReplay;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.walio.Replay;
 import java.io.IOException;
 import java.nio.file.Files;

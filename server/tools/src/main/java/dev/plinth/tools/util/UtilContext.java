@@ -1,5 +1,8 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.backend.OfflineDefragmentation;
@@ -12,10 +15,7 @@ import dev.plinth.server.files.DataDirPath;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
-import dev.plinth.tools.text.FileErrors;
+import dev.plinth.text.FileErrors;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;

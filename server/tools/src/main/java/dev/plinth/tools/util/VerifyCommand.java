@@ -1,5 +1,9 @@
 package dev.plinth.tools.util;
 
+import dev.plinth.cli.Command;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.DamagedKeys;
 import dev.plinth.mvcc.error.StoreCorruptedException;
@@ -7,10 +11,6 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.error.DatabaseException;
-import dev.plinth.tools.cli.Command;
-import dev.plinth.tools.cli.Flag;
-import dev.plinth.tools.cli.ParsedFlags;
-import dev.plinth.tools.cli.ToolFailure;
 import dev.plinth.tools.diagnostics.MainStoreNote;
 import dev.plinth.walio.LogState;
 import dev.plinth.walio.Replay;

@@ -2,8 +2,8 @@ package dev.plinth.tools.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
 import dev.plinth.tools.ctl.CtlTool;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.peers.Peers;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

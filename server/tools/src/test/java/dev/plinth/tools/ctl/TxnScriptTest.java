@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ToolFailure;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;

@@ -3,8 +3,8 @@ package dev.plinth.tools.documents;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
 import dev.plinth.tools.ctl.CtlTool;
-import dev.plinth.tools.text.Console;
 import dev.plinth.tools.util.UtilTool;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;

@@ -3,10 +3,10 @@ package dev.plinth.tools.keyspace;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
 import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.tools.diagnostics.Ctl;
-import dev.plinth.tools.text.Console;
 import dev.plinth.tools.util.UtilTool;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.SnapshotResponse;
-import dev.plinth.tools.text.Console;
+import dev.plinth.cli.Console;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -3,10 +3,10 @@ package dev.plinth.tools.keyspace;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.tools.ctl.CtlTool;
 import dev.plinth.tools.diagnostics.Ctl;
-import dev.plinth.tools.text.Console;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

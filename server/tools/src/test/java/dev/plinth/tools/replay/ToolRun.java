@@ -1,8 +1,8 @@
 package dev.plinth.tools.replay;
 
+import dev.plinth.cli.Console;
 import dev.plinth.tools.ctl.CtlTool;
 import dev.plinth.tools.ctl.EndSignals;
-import dev.plinth.tools.text.Console;
 import dev.plinth.tools.util.UtilTool;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;

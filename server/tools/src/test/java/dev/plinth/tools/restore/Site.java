@@ -3,13 +3,13 @@ package dev.plinth.tools.restore;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
 import dev.plinth.server.boot.EmbeddedMember;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
 import dev.plinth.tools.diagnostics.Ctl;
-import dev.plinth.tools.text.Console;
 import dev.plinth.tools.util.UtilTool;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;

@@ -2,11 +2,11 @@ package dev.plinth.tools.tls;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.tools.ctl.CtlTool;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.peers.Peers;
 import java.io.IOException;
 import java.io.InputStream;

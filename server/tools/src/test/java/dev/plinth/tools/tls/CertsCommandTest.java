@@ -2,9 +2,9 @@ package dev.plinth.tools.tls;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.server.testing.TestAuthority.Identity;
-import dev.plinth.tools.text.Console;
 import dev.plinth.tools.util.UtilTool;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;

@@ -3,6 +3,8 @@ package dev.plinth.tools.util;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.StoppedReplicas;
@@ -12,8 +14,6 @@ import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.tools.backup.DatabaseBuilder;
 import dev.plinth.tools.backup.KeyspaceSource;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.DowngradeVersionTestRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.cli.Console;
 import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.pagestore.Database;
@@ -13,7 +14,6 @@ import dev.plinth.raft.Bytes;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.EntryType;
 import dev.plinth.raft.HardState;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.SnapshotMark;
 import dev.plinth.walio.WalOptions;
 import dev.plinth.walio.WriteAheadLog;

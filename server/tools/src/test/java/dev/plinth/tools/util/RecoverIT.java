@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.cli.Console;
 import dev.plinth.server.harness.ClusterNode;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import dev.plinth.walio.peers.Launcher;

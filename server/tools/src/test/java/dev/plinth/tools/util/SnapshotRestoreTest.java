@@ -2,6 +2,8 @@ package dev.plinth.tools.util;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
+import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.catalog.CatalogRows;
 import dev.plinth.keyspaces.catalog.StoredCatalog;
 import dev.plinth.mvcc.backend.SchemaBucket;
@@ -12,8 +14,6 @@ import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.storage.RestoredDatabase;
-import dev.plinth.tools.cli.ToolFailure;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.Replay;
 import dev.plinth.walio.SnapshotMark;
 import dev.plinth.walio.io.LinuxDisk;

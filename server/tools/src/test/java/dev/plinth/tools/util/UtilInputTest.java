@@ -2,10 +2,10 @@ package dev.plinth.tools.util;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.cli.Console;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.options.Options;
-import dev.plinth.tools.text.Console;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.io.ByteArrayOutputStream;

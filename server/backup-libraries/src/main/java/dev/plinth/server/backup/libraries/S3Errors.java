@@ -1,7 +1,7 @@
 package dev.plinth.server.backup.libraries;
 
 import dev.plinth.server.backup.archive.Failures;
-import dev.plinth.server.secrets.Secrets;
+import dev.plinth.text.Secrets;
 import java.net.UnknownHostException;
 import java.security.cert.CertPathBuilderException;
 import java.util.Collection;

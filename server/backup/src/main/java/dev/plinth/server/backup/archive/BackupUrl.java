@@ -2,6 +2,7 @@ package dev.plinth.server.backup.archive;
 
 import dev.plinth.server.config.PathEncoding;
 import dev.plinth.server.outbound.ProxyVariables;
+import dev.plinth.text.FileErrors;
 import java.io.IOException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -39,7 +40,7 @@ public final class BackupUrl {
         try {
             String path = url.substring(FILE.length());
             if (!PathEncoding.hasValidEscapes(path)) {
-                throw new IOException(PathEncoding.refusal(path));
+                throw new IOException(FileErrors.notUtf8(path));
             }
             return new FileTarget(Path.of(PathEncoding.decode(path)), reserve);
         } catch (InvalidPathException e) {

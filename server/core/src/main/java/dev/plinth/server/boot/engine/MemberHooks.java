@@ -1,7 +1,6 @@
 package dev.plinth.server.boot.engine;
 
 import dev.plinth.mvcc.lease.Lessor;
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.observability.Counter;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
@@ -10,6 +9,7 @@ import dev.plinth.server.state.cluster.ClusterVersionMetric;
 import dev.plinth.server.state.cluster.MemberVersion;
 import dev.plinth.server.state.storage.FormerVersion;
 import dev.plinth.server.state.storage.StorageVersionKeeper;
+import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
 
 /** What a member does when its raft loop, log writer or apply loop reports an event. */

@@ -1,6 +1,5 @@
 package dev.plinth.server.boot.engine;
 
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.files.CredentialFiles;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
@@ -9,6 +8,7 @@ import dev.plinth.server.state.auth.JwtOptions;
 import dev.plinth.server.state.auth.JwtTokens;
 import dev.plinth.server.state.auth.NoTokens;
 import dev.plinth.server.state.auth.Tokens;
+import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
 import java.nio.file.Files;

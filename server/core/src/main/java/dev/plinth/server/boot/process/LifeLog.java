@@ -3,7 +3,6 @@ package dev.plinth.server.boot.process;
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.config.Build;
 import dev.plinth.server.config.FeatureGates.Gate;
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.MaintenanceConfig;
 import dev.plinth.server.config.ServerConfig;
@@ -11,6 +10,7 @@ import dev.plinth.server.observability.ByteSizes;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.text.GoDuration;
 import java.util.TreeSet;
 
 /** The lines with which a member starts and stops, in etcd's words and with its fields. */

@@ -1,8 +1,8 @@
 package dev.plinth.server.boot.process;
 
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
 import java.util.concurrent.Executor;
 

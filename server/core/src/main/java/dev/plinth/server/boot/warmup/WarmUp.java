@@ -1,12 +1,12 @@
 package dev.plinth.server.boot.warmup;
 
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.lifecycle.Warmth;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.threads.Scheduling;
+import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
 import java.nio.file.Files;

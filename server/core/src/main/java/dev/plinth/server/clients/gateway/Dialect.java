@@ -3,7 +3,7 @@ package dev.plinth.server.clients.gateway;
 import com.google.protobuf.Message;
 import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.clients.json.JsonSyntaxException;
-import dev.plinth.server.json.JsonStrings;
+import dev.plinth.text.JsonStrings;
 import io.grpc.Status;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import java.util.Objects;

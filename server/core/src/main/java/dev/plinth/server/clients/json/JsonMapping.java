@@ -4,7 +4,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.StringValue;
 import com.google.protobuf.util.JsonFormat;
-import dev.plinth.server.json.JsonStrings;
+import dev.plinth.text.JsonStrings;
 import io.grpc.Status;
 import java.nio.charset.StandardCharsets;
 import java.util.function.BooleanSupplier;

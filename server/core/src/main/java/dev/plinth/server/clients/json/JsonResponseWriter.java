@@ -9,7 +9,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.WireFormat;
 import dev.plinth.server.clients.json.JsonShape.Field;
-import dev.plinth.server.json.JsonStrings;
+import dev.plinth.text.JsonStrings;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayDeque;

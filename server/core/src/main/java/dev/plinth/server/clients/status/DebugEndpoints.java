@@ -2,8 +2,8 @@ package dev.plinth.server.clients.status;
 
 import dev.plinth.server.clients.http.HttpResponder;
 import dev.plinth.server.clients.json.JsonMapping;
-import dev.plinth.server.json.JsonStrings;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.text.JsonStrings;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import java.io.IOException;

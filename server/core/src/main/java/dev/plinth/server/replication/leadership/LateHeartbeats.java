@@ -1,8 +1,8 @@
 package dev.plinth.server.replication.leadership;
 
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.text.GoDuration;
 import java.util.HashMap;
 import java.util.Map;
 

@@ -3,13 +3,13 @@ package dev.plinth.server.replication.maintenance;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.membershippb.Attributes;
 import dev.plinth.api.membershippb.ClusterMemberAttrSetRequest;
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.text.GoDuration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -2,11 +2,11 @@ package dev.plinth.server.replication.maintenance;
 
 import dev.plinth.api.etcdserverpb.CompactionRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayDeque;
 import java.util.Map;

@@ -2,12 +2,12 @@ package dev.plinth.server.replication.peer;
 
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.Message;
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.observability.ByteSizes;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.snapshot.SnapshotSource.PinnedSnapshot;
 import dev.plinth.server.state.snapshot.SuspectKeysException;
+import dev.plinth.text.GoDuration;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;

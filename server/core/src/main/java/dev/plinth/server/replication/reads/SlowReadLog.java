@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.reads;
 
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.observability.Log;
+import dev.plinth.text.GoDuration;
 import java.util.function.LongSupplier;
 
 /**

@@ -1,9 +1,9 @@
 package dev.plinth.server.replication.reconfiguration;
 
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
 import java.util.OptionalLong;
 import java.util.concurrent.ExecutionException;

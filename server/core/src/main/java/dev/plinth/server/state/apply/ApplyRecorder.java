@@ -4,7 +4,6 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import dev.plinth.api.etcdserverpb.AlarmMember;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
-import dev.plinth.server.config.GoDuration;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.observability.Buckets;
 import dev.plinth.server.observability.Counter;
@@ -16,6 +15,7 @@ import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
+import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
 import java.util.Locale;
 

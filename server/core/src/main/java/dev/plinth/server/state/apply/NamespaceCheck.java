@@ -12,8 +12,8 @@ import dev.plinth.mvcc.quota.NamespaceUsage;
 import dev.plinth.mvcc.quota.PlannedChanges;
 import dev.plinth.mvcc.quota.QuotaExcess;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.json.JsonStrings;
 import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.text.JsonStrings;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 

@@ -2,7 +2,7 @@ package dev.plinth.server.state.cluster;
 
 import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonToken;
-import dev.plinth.server.json.JsonStrings;
+import dev.plinth.text.JsonStrings;
 import java.io.IOException;
 import java.io.StringReader;
 import java.nio.charset.StandardCharsets;

@@ -1,6 +1,6 @@
 package dev.plinth.server.state.cluster;
 
-import dev.plinth.server.json.JsonStrings;
+import dev.plinth.text.JsonStrings;
 import java.util.Map;
 import java.util.TreeMap;
 

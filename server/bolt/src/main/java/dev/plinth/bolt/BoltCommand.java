@@ -1,0 +1,187 @@
+package dev.plinth.bolt;
+
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.GoNumbers;
+import dev.plinth.cli.GoText;
+import dev.plinth.cli.ToolCommand;
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.format.Meta;
+import dev.plinth.pagestore.inspect.InspectedFile;
+import dev.plinth.pagestore.inspect.SavedChecksums;
+import dev.plinth.pagestore.surgery.MetaPage;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.FileStatus;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongPredicate;
+
+/** The common part of all commands: paths, output and error messages. */
+abstract class BoltCommand extends ToolCommand {
+
+    private final BoltContext context;
+
+    BoltCommand(BoltContext context, Command description) {
+        super(description);
+        this.context = context;
+    }
+
+    /** Does the work. An error of the page store becomes the command's error. */
+    abstract void execute() throws CommandFailure;
+
+    @Override
+    protected final void run() throws CommandFailure {
+        try {
+            execute();
+        } catch (CommandFailure e) {
+            String message = String.valueOf(e.getMessage());
+            if (!message.endsWith("EOF")) {
+                throw e;
+            }
+            List<String> details = new ArrayList<>(e.details());
+            details.add("  " + argument(0) + ": the file is too short for this page");
+            throw new CommandFailure(message, details);
+        } catch (DatabaseException e) {
+            throw failure(e);
+        } catch (InternalError e) {
+            // A page of the mapping cannot be read: the device failed, or the file was cut.
+            throw new CommandFailure(
+                    argument(0) + ": a page cannot be read through the mapping: " + e.getMessage());
+        }
+    }
+
+    final BoltContext context() {
+        return context;
+    }
+
+    final Disk disk() {
+        return context.disk();
+    }
+
+    final PrintStream out() {
+        return context.out();
+    }
+
+    final Path path(String name) {
+        return context.directory().resolve(name);
+    }
+
+    /** The path in the first argument. The file must exist. */
+    final Path source() throws CommandFailure {
+        String name = argument(0);
+        try {
+            Path path = path(name);
+            if (!disk().exists(path)) {
+                throw new CommandFailure(
+                        "source database file " + GoText.quote(name) + " doesn't exist");
+            }
+            return path;
+        } catch (IOException e) {
+            throw new CommandFailure(
+                    "failed to open source database file "
+                            + GoText.quote(name)
+                            + ": "
+                            + e.getMessage());
+        }
+    }
+
+    /** The page ids that follow the first argument. Ignores empty words. */
+    final List<Long> pageIds() throws CommandFailure {
+        List<Long> ids = new ArrayList<>();
+        for (String word : arguments().subList(1, arguments().size())) {
+            if (!word.isEmpty()) {
+                ids.add(GoNumbers.parseDecimalUint(word));
+            }
+        }
+        return ids;
+    }
+
+    /** Fails if the output is the file in the first argument, perhaps under another name. */
+    final void requireOtherFile(Path output) throws CommandFailure {
+        Path source = source();
+        try {
+            if (!disk().exists(output)) {
+                return;
+            }
+            FileStatus from = disk().status(source);
+            FileStatus to = disk().status(output);
+            if (from.inode() == to.inode()
+                    && from.deviceMajor() == to.deviceMajor()
+                    && from.deviceMinor() == to.deviceMinor()) {
+                throw new CommandFailure("the output is the database file itself");
+            }
+        } catch (IOException e) {
+            throw new CommandFailure(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** Opens the file in the first argument, and fails if its list of free pages is damaged. */
+    final InspectedFile inspectWithFreePages() throws CommandFailure {
+        InspectedFile file = inspect();
+        try {
+            file.loadFreePages();
+            return file;
+        } catch (RuntimeException | Error e) {
+            file.close();
+            throw e;
+        }
+    }
+
+    /** For commands that also show or copy damaged pages: names those among the wanted ones. */
+    final void warnOfDamage(LongPredicate isWanted) throws CommandFailure {
+        for (String warning :
+                SavedChecksums.warnings(disk(), source(), context.clock(), isWanted)) {
+            context.err().println("WARNING: " + warning);
+        }
+    }
+
+    final InspectedFile inspect() throws CommandFailure {
+        return InspectedFile.open(disk(), source(), context.lockWait());
+    }
+
+    /** For errors that bbolt has too, prints its words, which name neither file nor page. */
+    private CommandFailure failure(DatabaseException e) {
+        return switch (e) {
+            case DatabaseException.Invalid _,
+                    DatabaseException.VersionMismatch _,
+                    DatabaseException.ChecksumMismatch _ ->
+                    new CommandFailure(e.reason(), metaFindings());
+            case DatabaseException.BucketNotFound _,
+                    DatabaseException.BucketExists _,
+                    DatabaseException.IncompatibleValue _ ->
+                    new CommandFailure(e.reason());
+            default -> new CommandFailure(explained(String.valueOf(e.getMessage())));
+        };
+    }
+
+    /** Describes each meta page, for the operator of a file that cannot be opened. */
+    private List<String> metaFindings() {
+        List<String> findings = new ArrayList<>();
+        // From the first meta page, to find the second.
+        int pageSize = 0;
+        for (int index = 0; index < 2; index++) {
+            String place = "  " + argument(0) + ": page " + index + ": ";
+            try {
+                MetaPage page = MetaPage.read(disk(), path(argument(0)), index, pageSize);
+                pageSize = page.fields().pageSize();
+                findings.add(
+                        place
+                                + (page.validity() == Meta.Validity.OK
+                                        ? "sound, txid "
+                                                + Long.toUnsignedString(page.fields().txid())
+                                        : page.validity().text() + ": " + page.finding()));
+            } catch (DatabaseException e) {
+                findings.add(place + explained(e.reason()));
+            }
+        }
+        return findings;
+    }
+
+    /** bbolt and the page store only say "EOF" or "unexpected EOF". */
+    static String explained(String message) {
+        return message.endsWith("EOF") ? message + " (the file is too short)" : message;
+    }
+}

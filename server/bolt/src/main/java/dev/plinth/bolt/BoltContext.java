@@ -1,0 +1,40 @@
+package dev.plinth.bolt;
+
+import dev.plinth.pagestore.options.LockWait;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.util.random.RandomGenerator;
+
+/**
+ * Everything that the commands take from the outside.
+ *
+ * @param directory base of relative paths on the command line
+ * @param temporary folder for the benchmark's file
+ * @param out results
+ * @param err errors and progress
+ * @param clock for the benchmark and for waiting
+ * @param random for the benchmark's keys
+ */
+public record BoltContext(
+        Disk disk,
+        Path directory,
+        Path temporary,
+        PrintStream out,
+        PrintStream err,
+        Clock clock,
+        RandomGenerator random) {
+    private static final long NOTICE_NANOS = 500_000_000;
+
+    /** Waits for locks without a time limit, like bbolt, but tells the user about it. */
+    LockWait lockWait() {
+        return LockWait.forever(clock)
+                .withNotice(
+                        NOTICE_NANOS,
+                        () ->
+                                err.println(
+                                        "the file is locked by another process, perhaps a running"
+                                                + " member; waiting for it to exit"));
+    }
+}

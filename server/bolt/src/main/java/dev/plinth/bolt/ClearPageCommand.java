@@ -1,0 +1,41 @@
+package dev.plinth.bolt;
+
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Flag;
+
+/** {@code plinth bolt surgery clear-page}: removes all elements from a page of a copy. */
+final class ClearPageCommand extends SurgeryCommand {
+    ClearPageCommand(BoltContext context) {
+        super(
+                context,
+                new Command(
+                                "clear-page <bbolt-file>",
+                                "Clears all elements from the given page, which can be a branch or"
+                                        + " leaf page")
+                        .flags(Flag.unsigned("pageId", 0, "page Id").required()));
+    }
+
+    @Override
+    void execute() throws CommandFailure {
+        requireOutput();
+        long page = clearablePage(flags().number("pageId"));
+        copy("[clear-page]");
+        operate(
+                "clear-page command failed: ",
+                () -> {
+                    if (surgeryOnTarget().clearPage(page)) {
+                        warnOfLostPages();
+                    }
+                });
+        out().println("The page (" + Long.toUnsignedString(page) + ") was cleared");
+    }
+
+    /** Returns the page id, unless it is one of the two meta pages. */
+    static long clearablePage(long page) throws CommandFailure {
+        if (page == 0 || page == 1) {
+            throw new CommandFailure("the pageId must be at least 2, but got " + page);
+        }
+        return page;
+    }
+}

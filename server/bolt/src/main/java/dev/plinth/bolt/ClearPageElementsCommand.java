@@ -1,0 +1,65 @@
+package dev.plinth.bolt;
+
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Flag;
+import java.util.Locale;
+
+/**
+ * {@code plinth bolt surgery clear-page-elements}: copies a database file and removes some elements
+ * from a page of the copy. All texts are those of bbolt's command.
+ */
+final class ClearPageElementsCommand extends SurgeryCommand {
+    ClearPageElementsCommand(BoltContext context) {
+        super(
+                context,
+                new Command(
+                                "clear-page-elements <bbolt-file>",
+                                "Clears elements from the given page, which can be a branch or leaf"
+                                        + " page")
+                        .flags(
+                                Flag.unsigned("pageId", 0, "page id").required(),
+                                Flag.number(
+                                                "from-index",
+                                                0,
+                                                "start element index (included) to clear, starting"
+                                                        + " from 0")
+                                        .required(),
+                                Flag.number(
+                                                "to-index",
+                                                0,
+                                                "end element index (excluded) to clear, starting"
+                                                        + " from 0, -1 means to the end of page")
+                                        .required()));
+    }
+
+    @Override
+    void execute() throws CommandFailure {
+        requireOutput();
+        long page = ClearPageCommand.clearablePage(flags().number("pageId"));
+        int from = index(flags().number("from-index"));
+        int to = index(flags().number("to-index"));
+        copy("[clear-page-element]");
+        operate(
+                "clear-page-element command failed: ",
+                () -> {
+                    if (surgeryOnTarget().clearElements(page, from, to)) {
+                        warnOfLostPages();
+                    }
+                });
+        out().printf(
+                        Locale.ROOT,
+                        "All elements in [%d, %d) in page %s were cleared%n",
+                        from,
+                        to,
+                        Long.toUnsignedString(page));
+    }
+
+    /**
+     * Clamping is safe: a page has at most 65535 elements, so a larger index is out of range
+     * anyway.
+     */
+    private static int index(long index) {
+        return Math.clamp(index, Integer.MIN_VALUE, Integer.MAX_VALUE);
+    }
+}

@@ -1,0 +1,28 @@
+package dev.plinth.bolt;
+
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+
+/**
+ * {@code plinth bolt surgery freelist abandon}: makes a copy without a stored list of free pages.
+ * Whoever opens it next finds them by scanning.
+ */
+final class FreelistAbandonCommand extends SurgeryCommand {
+    FreelistAbandonCommand(BoltContext context) {
+        super(
+                context,
+                new Command("abandon <bbolt-file>", "Abandon the freelist from both meta pages"));
+    }
+
+    @Override
+    void execute() throws CommandFailure {
+        requireOutput();
+        copy("[freelist abandon]");
+        // bbolt's spelling.
+        operate("abandom-freelist command failed: ", surgeryOnTarget()::abandonFreelist);
+        out().println("The freelist was abandoned in both meta pages.");
+        out().println(
+                        "It may cause some delay on next startup because bbolt needs to scan the"
+                                + " whole db to reconstruct the free list.");
+    }
+}

@@ -1,0 +1,38 @@
+package dev.plinth.bolt;
+
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.options.Options;
+import dev.plinth.text.RawText;
+import java.util.List;
+
+/** A command that reads a bucket of a database opened for reading. */
+abstract class ReadingCommand extends BoltCommand {
+    ReadingCommand(BoltContext context, Command description) {
+        super(context, description);
+    }
+
+    @FunctionalInterface
+    interface Reading {
+        void read(Bucket bucket) throws CommandFailure;
+    }
+
+    /** Reads the bucket to which these names lead, from the top-level one down. */
+    final void readBucket(List<String> names, Reading reading) throws CommandFailure {
+        Options options = Options.defaults().withReadOnly(true).withLockWait(context().lockWait());
+        try (Database database = Database.open(disk(), source(), options);
+                ReadTransaction transaction = database.beginRead()) {
+            Bucket bucket = transaction.root();
+            for (String name : names) {
+                bucket = bucket.bucket(RawText.encode(name));
+                if (bucket == null) {
+                    throw new CommandFailure("bucket not found");
+                }
+            }
+            reading.read(bucket);
+        }
+    }
+}

@@ -1,0 +1,92 @@
+package dev.plinth.bolt;
+
+import dev.plinth.cli.ArgumentCount;
+import dev.plinth.cli.Command;
+import dev.plinth.cli.CommandFailure;
+import dev.plinth.cli.Flag;
+import dev.plinth.cli.GoText;
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.surgery.FileCopy;
+import dev.plinth.pagestore.surgery.Surgery;
+import dev.plinth.pagestore.surgery.SurgeryException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+
+/** A command that copies the file and changes the copy. */
+abstract class SurgeryCommand extends BoltCommand {
+    private static final Flag OUTPUT =
+            Flag.text("output", "", "path to the filePath db file").required();
+
+    SurgeryCommand(BoltContext context, Command description) {
+        super(context, description.arguments(ArgumentCount.exactly(1)).flags(OUTPUT));
+    }
+
+    @FunctionalInterface
+    interface Operation {
+        void run() throws CommandFailure;
+    }
+
+    final void requireOutput() throws CommandFailure {
+        if (flags().text("output").isEmpty()) {
+            throw new CommandFailure(
+                    "output database path wasn't given, specify output database file path with"
+                            + " --output option");
+        }
+    }
+
+    final Path target() {
+        return path(flags().text("output"));
+    }
+
+    final Surgery surgeryOnTarget() {
+        return new Surgery(disk(), target());
+    }
+
+    /**
+     * Copies the source to the output file, which must not exist.
+     *
+     * @param prefix begins the error message
+     */
+    final void copy(String prefix) throws CommandFailure {
+        Path source = source();
+        try {
+            if (disk().exists(target())) {
+                throw new CommandFailure(
+                        prefix
+                                + " copy file failed: output file "
+                                + GoText.quote(flags().text("output"))
+                                + " already exists");
+            }
+            FileCopy.make(disk(), source, target());
+            // The copy has no checksums, so this is the last chance to tell.
+            warnOfDamage(_ -> true);
+        } catch (IOException | SurgeryException | DatabaseException e) {
+            throw new CommandFailure(prefix + " copy file failed: " + e.getMessage());
+        }
+    }
+
+    /** Runs an operation and adds the prefix to its error message. */
+    static void operate(String prefix, Operation operation) throws CommandFailure {
+        try {
+            operation.run();
+        } catch (SurgeryException e) {
+            throw new CommandFailure(prefix + e.getMessage());
+        } catch (DatabaseException.Corrupted e) {
+            throw new CommandFailure(prefix + e.reason(), List.of("  " + e.getMessage()));
+        } catch (DatabaseException e) {
+            throw new CommandFailure(prefix + e.getMessage());
+        }
+    }
+
+    final void adviseAbandon() {
+        out().println("Please consider executing `./bbolt surgery freelist abandon ...`");
+    }
+
+    final void warnOfLostPages() {
+        out().println(
+                        "WARNING: The clearing has abandoned some pages that are not yet referenced"
+                                + " from free list.");
+        adviseAbandon();
+    }
+}

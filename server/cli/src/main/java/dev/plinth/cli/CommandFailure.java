@@ -1,0 +1,33 @@
+package dev.plinth.cli;
+
+import java.util.List;
+
+/**
+ * A command is used in a wrong way. The error stream gets {@code Error:} with the message, the
+ * details, and the usage of the command. The exit code is 1, or 2 for a {@linkplain Command#strict
+ * strict} command.
+ */
+public final class CommandFailure extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    private final transient List<String> details;
+
+    public CommandFailure(String message) {
+        this(message, List.of());
+    }
+
+    /**
+     * Creates a failure.
+     *
+     * @param details lines to print below the message
+     */
+    public CommandFailure(String message, List<String> details) {
+        super(message);
+        this.details = List.copyOf(details);
+    }
+
+    /** Lines to print below the message. */
+    public List<String> details() {
+        return details;
+    }
+}

@@ -1,0 +1,80 @@
+package dev.plinth.cli;
+
+/**
+ * A flag of a command.
+ *
+ * @param name long name, without dashes
+ * @param shorthand one letter, or empty
+ * @param usage one line for the help text
+ * @param isRequired whether the command fails without the flag
+ */
+public record Flag(
+        String name,
+        String shorthand,
+        FlagType type,
+        String initial,
+        String usage,
+        boolean isRequired) {
+    public static Flag text(String name, String initial, String usage) {
+        return new Flag(name, "", FlagType.STRING, initial, usage, false);
+    }
+
+    /** A flag that is off by default. */
+    public static Flag bool(String name, String usage) {
+        return bool(name, false, usage);
+    }
+
+    public static Flag bool(String name, boolean initial, String usage) {
+        return new Flag(name, "", FlagType.BOOL, String.valueOf(initial), usage, false);
+    }
+
+    public static Flag number(String name, long initial, String usage) {
+        return new Flag(name, "", FlagType.INT64, String.valueOf(initial), usage, false);
+    }
+
+    public static Flag unsigned(String name, long initial, String usage) {
+        return new Flag(name, "", FlagType.UINT64, Long.toUnsignedString(initial), usage, false);
+    }
+
+    /** A duration that only Plinth has. */
+    public static Flag duration(String name, String initial, String usage) {
+        return new Flag(name, "", FlagType.OWN_DURATION, initial, usage, false);
+    }
+
+    /** A duration that etcd's tool has too, so it takes only Go's syntax. */
+    public static Flag goDuration(String name, String initial, String usage) {
+        return new Flag(name, "", FlagType.DURATION, initial, usage, false);
+    }
+
+    public static Flag texts(String name, String initial, String usage) {
+        return new Flag(name, "", FlagType.STRINGS, initial, usage, false);
+    }
+
+    public static Flag count(String name, int initial, String usage) {
+        return new Flag(name, "", FlagType.COUNT, String.valueOf(initial), usage, false);
+    }
+
+    /** A flag for a list of such numbers. */
+    public static Flag counts(String name, String initial, String usage) {
+        return new Flag(name, "", FlagType.COUNTS, initial, usage, false);
+    }
+
+    /** A flag for texts with commas. Each one needs the flag again. */
+    public static Flag repeated(String name, String usage) {
+        return new Flag(name, "", FlagType.STRING_ARRAY, "", usage, false);
+    }
+
+    /** Returns the flag with a one-letter name in addition. */
+    public Flag withShorthand(String letter) {
+        return new Flag(name, letter, type, initial, usage, isRequired);
+    }
+
+    public Flag required() {
+        return new Flag(name, shorthand, type, initial, usage, true);
+    }
+
+    /** The flag's names as in messages: {@code -w, --write-out}. */
+    String title() {
+        return (shorthand.isEmpty() ? "" : "-" + shorthand + ", ") + "--" + name;
+    }
+}

@@ -1,0 +1,84 @@
+package dev.plinth.cli;
+
+import dev.plinth.text.GoInteger;
+import java.math.BigInteger;
+import org.jspecify.annotations.Nullable;
+
+/** Parses numbers like Go's package {@code strconv}, with the same error messages. */
+public final class GoNumbers {
+    /** The base of a number whose prefix names its base, as in Go. */
+    private static final int BY_PREFIX = 0;
+
+    private GoNumbers() {}
+
+    /** Parses an unsigned 64-bit number in decimal, as in arguments. */
+    public static long parseDecimalUint(String text) throws CommandFailure {
+        return parseUint(text, 10);
+    }
+
+    /** Parses a signed 64-bit number that may have a prefix for its base, as in flags. */
+    public static long parseInt(String text) throws CommandFailure {
+        return parseInt(text, BY_PREFIX);
+    }
+
+    /** Parses a signed 64-bit number in a given base, without a prefix. */
+    public static long parseInt(String text, int base) throws CommandFailure {
+        return parse("ParseInt", text, base, Long.SIZE - 1);
+    }
+
+    /** Parses an unsigned 64-bit number that may have a prefix for its base. */
+    public static long parseUint(String text) throws CommandFailure {
+        return parseUint(text, BY_PREFIX);
+    }
+
+    /** Parses an unsigned 64-bit number in a given base, without a prefix. */
+    public static long parseUint(String text, int base) throws CommandFailure {
+        return parse("ParseUint", text, base, Long.SIZE);
+    }
+
+    /** Parses an unsigned 32-bit number that may have a prefix for its base. */
+    public static long parseUint32(String text) throws CommandFailure {
+        return parse("ParseUint", text, BY_PREFIX, Integer.SIZE);
+    }
+
+    /** Parses a 64-bit floating-point number. */
+    public static double parseFloat(String text) throws CommandFailure {
+        try {
+            if (text.isEmpty() || text.isBlank() || !text.equals(text.strip())) {
+                throw new NumberFormatException();
+            }
+            return Double.parseDouble(text);
+        } catch (NumberFormatException e) {
+            throw syntax("ParseFloat", text);
+        }
+    }
+
+    private static long parse(String function, String text, int base, int bitsWithoutSign)
+            throws CommandFailure {
+        boolean hasSign = text.startsWith("-") || text.startsWith("+");
+        BigInteger value = base == BY_PREFIX ? GoInteger.parse(text) : inBase(text, base);
+        if (value == null || (hasSign && function.equals("ParseUint"))) {
+            throw syntax(function, text);
+        }
+        if (value.bitLength() > bitsWithoutSign) {
+            throw new CommandFailure(
+                    "strconv.%s: parsing %s: value out of range"
+                            .formatted(function, GoText.quote(text)));
+        }
+        return value.longValue();
+    }
+
+    private static @Nullable BigInteger inBase(String text, int base) {
+        try {
+            // Java also accepts the digits of other scripts.
+            return text.chars().allMatch(c -> c < 0x80) ? new BigInteger(text, base) : null;
+        } catch (NumberFormatException _) {
+            return null;
+        }
+    }
+
+    private static CommandFailure syntax(String function, String text) {
+        return new CommandFailure(
+                "strconv.%s: parsing %s: invalid syntax".formatted(function, GoText.quote(text)));
+    }
+}

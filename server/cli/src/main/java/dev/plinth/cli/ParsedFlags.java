@@ -1,0 +1,319 @@
+package dev.plinth.cli;
+
+import dev.plinth.text.GoDuration;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.StringJoiner;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The flags and arguments from a command line. They may be in any order; {@code --} ends the flags.
+ * Use this from one thread.
+ */
+public final class ParsedFlags {
+    private final Command command;
+    private final Map<String, List<String>> given = new HashMap<>();
+    private final Map<String, String> fallbacks = new HashMap<>();
+    private final List<String> arguments = new ArrayList<>();
+    private int separator = -1;
+    private boolean isHelpAsked;
+
+    private ParsedFlags(Command command) {
+        this.command = command;
+    }
+
+    /**
+     * Parses a command line.
+     *
+     * @throws ToolFailure with code 1 if a flag is unknown, or its value is missing or invalid
+     */
+    public static ParsedFlags parse(Command command, List<String> words) throws ToolFailure {
+        ParsedFlags parsed = new ParsedFlags(command);
+        int at = 0;
+        while (at < words.size()) {
+            String word = words.get(at++);
+            if (word.equals("--")) {
+                parsed.separator = parsed.arguments.size();
+                parsed.arguments.addAll(words.subList(at, words.size()));
+                break;
+            }
+            if (word.startsWith("--")) {
+                at = parsed.longFlag(word, words, at);
+            } else if (word.length() > 1 && word.charAt(0) == '-') {
+                at = parsed.letters(word, words, at);
+            } else {
+                parsed.arguments.add(word);
+            }
+        }
+        return parsed;
+    }
+
+    /**
+     * Parses {@code --name=value}, {@code --name value} or {@code --name}.
+     *
+     * @param next index of the following argument
+     * @return index of the first argument that is not part of this flag
+     */
+    private int longFlag(String word, List<String> words, int next) throws ToolFailure {
+        int equals = word.indexOf('=');
+        String name = equals < 0 ? word.substring(2) : word.substring(2, equals);
+        if (name.isEmpty() || name.startsWith("-")) {
+            throw ToolFailure.error("bad flag syntax: " + word);
+        }
+        Flag flag = command.flag(name);
+        if (flag == null) {
+            if (name.equals("help")) {
+                isHelpAsked = true;
+                return next;
+            }
+            throw ToolFailure.error("unknown flag: --" + name);
+        }
+        if (equals >= 0) {
+            set(flag, word.substring(equals + 1));
+            return next;
+        }
+        if (flag.type() == FlagType.BOOL) {
+            set(flag, "true");
+            return next;
+        }
+        if (next == words.size()) {
+            throw ToolFailure.error("flag needs an argument: --" + name);
+        }
+        set(flag, words.get(next));
+        return next + 1;
+    }
+
+    /**
+     * Parses {@code -w=json}, {@code -w json}, {@code -wjson}, or several flags that are on or off,
+     * such as {@code -li}. Parameters and result are those of {@link #longFlag}.
+     */
+    private int letters(String word, List<String> words, int next) throws ToolFailure {
+        for (int i = 1; i < word.length(); i++) {
+            char letter = word.charAt(i);
+            Flag flag = command.flagOfLetter(letter);
+            if (flag == null) {
+                if (letter == 'h') {
+                    isHelpAsked = true;
+                    continue;
+                }
+                throw ToolFailure.error(
+                        "unknown shorthand flag: '" + letter + "' in -" + word.substring(i));
+            }
+            boolean isLast = i + 1 == word.length();
+            if (!isLast && word.charAt(i + 1) == '=') {
+                set(flag, word.substring(i + 2));
+                return next;
+            }
+            if (flag.type() == FlagType.BOOL) {
+                set(flag, "true");
+            } else if (!isLast) {
+                set(flag, word.substring(i + 1));
+                return next;
+            } else if (next == words.size()) {
+                throw ToolFailure.error("flag needs an argument: '" + letter + "' in " + word);
+            } else {
+                set(flag, words.get(next));
+                return next + 1;
+            }
+        }
+        return next;
+    }
+
+    private void set(Flag flag, String value) throws ToolFailure {
+        String refusal = flag.type().refusal(value);
+        if (!refusal.isEmpty()) {
+            throw ToolFailure.error(invalid(flag, value, refusal));
+        }
+        given.computeIfAbsent(flag.name(), _ -> new ArrayList<>()).add(value);
+    }
+
+    private static String invalid(Flag flag, String value, String reason) {
+        return "invalid argument %s for \"%s\" flag: %s"
+                .formatted(GoText.quote(value), flag.title(), reason);
+    }
+
+    /** Sets the value of a flag for the case that the command line has none. Ignores bad values. */
+    public void fallBack(Flag flag, String value) {
+        if (flag.type().refusal(value).isEmpty()) {
+            fallbacks.put(flag.name(), value);
+        }
+    }
+
+    public Command command() {
+        return command;
+    }
+
+    boolean isHelpAsked() {
+        return isHelpAsked;
+    }
+
+    public boolean isGiven(String name) {
+        return given.containsKey(name);
+    }
+
+    /** Whether the flag has a value from the command line or from {@link #fallBack}. */
+    public boolean isSet(String name) {
+        return last(name) != null;
+    }
+
+    private @Nullable String last(String name) {
+        List<String> values = given.get(name);
+        return values == null ? fallbacks.get(name) : values.getLast();
+    }
+
+    /** The value of a flag, or its default. */
+    public String text(String name) {
+        String value = last(name);
+        return value != null ? value : flag(name).initial();
+    }
+
+    private Flag flag(String name) {
+        Flag flag = command.flag(name);
+        if (flag == null) {
+            throw new IllegalArgumentException(name);
+        }
+        return flag;
+    }
+
+    /** The value of a flag for a file or folder; null if there is none. */
+    public @Nullable Path path(String name) {
+        String value = text(name);
+        return value.isEmpty() ? null : Path.of(value);
+    }
+
+    public boolean isOn(String name) {
+        return FlagType.parseBool(text(name));
+    }
+
+    public long number(String name) {
+        try {
+            return flag(name).type() == FlagType.UINT64
+                    ? GoNumbers.parseUint(text(name))
+                    : GoNumbers.parseInt(text(name));
+        } catch (CommandFailure e) {
+            throw new IllegalStateException("checked when it was taken in", e);
+        }
+    }
+
+    /**
+     * The value of a flag for a number of things.
+     *
+     * @throws CommandFailure if it is below {@code min} or does not fit into an int
+     */
+    public int count(String name, int min) throws CommandFailure {
+        return count(name, min, Integer.MAX_VALUE);
+    }
+
+    /**
+     * The value of a flag for a number of things.
+     *
+     * @throws CommandFailure if it is below {@code min} or above {@code max}
+     */
+    public int count(String name, int min, int max) throws CommandFailure {
+        return count(name, text(name), min, max);
+    }
+
+    /** The values of a flag for a list of numbers, with the same limits as {@link #count}. */
+    public List<Integer> counts(String name, int min, int max) throws CommandFailure {
+        List<Integer> counts = new ArrayList<>();
+        for (String word : texts(name)) {
+            counts.add(count(name, word, min, max));
+        }
+        return counts;
+    }
+
+    private int count(String name, String word, int min, int max) throws CommandFailure {
+        long value = GoNumbers.parseInt(word, 10);
+        if (value < min || value > max) {
+            String reason = "expected " + min + " to " + max;
+            throw new CommandFailure(invalid(flag(name), word, reason));
+        }
+        return (int) value;
+    }
+
+    /**
+     * The value of a flag for one of several words, which may be in upper or lower case.
+     *
+     * @param all what the user can choose
+     * @param word returns the word for a choice
+     * @throws CommandFailure with all words if the value is none of them
+     */
+    public <T> T choice(String name, T[] all, Function<T, String> word) throws CommandFailure {
+        return choice(name, text(name), all, word);
+    }
+
+    /** The values of a flag for a list of such words, of which there must be at least one. */
+    public <T> List<T> choices(String name, T[] all, Function<T, String> word)
+            throws CommandFailure {
+        List<String> words = texts(name);
+        List<T> chosen = new ArrayList<>();
+        for (String each : words.isEmpty() ? List.of("") : words) {
+            chosen.add(choice(name, each, all, word));
+        }
+        return chosen;
+    }
+
+    private <T> T choice(String name, String typed, T[] all, Function<T, String> word)
+            throws CommandFailure {
+        StringJoiner words = new StringJoiner(", ");
+        for (T each : all) {
+            if (word.apply(each).equalsIgnoreCase(typed)) {
+                return each;
+            }
+            words.add(word.apply(each));
+        }
+        throw new CommandFailure(invalid(flag(name), typed, "expected one of " + words));
+    }
+
+    /** The value of a flag for a duration, in nanoseconds. */
+    public long nanos(String name) {
+        return GoDuration.parseNanos(GoDuration.withoutSpaces(text(name)));
+    }
+
+    /** What each use of a flag gives, as it is. Without a use, there is nothing. */
+    public List<String> uses(String name) {
+        return given.getOrDefault(name, List.of());
+    }
+
+    /** The values of a flag for a list, without surrounding spaces. */
+    public List<String> texts(String name) {
+        List<String> values = given.get(name);
+        List<String> parts = new ArrayList<>();
+        for (String value : values == null ? List.of(text(name)) : values) {
+            for (String part : CsvWords.parse(value)) {
+                if (!part.isBlank()) {
+                    parts.add(part.strip());
+                }
+            }
+        }
+        return parts;
+    }
+
+    /** All arguments that are not flags. */
+    public List<String> arguments() {
+        return arguments;
+    }
+
+    /** The only argument. If there are more or none, the command fails with the complaint. */
+    public String onlyArgument(String complaint) throws ToolFailure {
+        if (arguments.size() != 1) {
+            throw ToolFailure.arguments(complaint);
+        }
+        return arguments.getFirst();
+    }
+
+    public void requireNoArguments(String complaint) throws ToolFailure {
+        if (!arguments.isEmpty()) {
+            throw ToolFailure.arguments(complaint);
+        }
+    }
+
+    /** The number of arguments before {@code --}; -1 if the command line has no {@code --}. */
+    public int separator() {
+        return separator;
+    }
+}

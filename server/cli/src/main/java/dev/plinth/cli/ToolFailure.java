@@ -1,0 +1,73 @@
+package dev.plinth.cli;
+
+/** A command fails. This has the line to print after {@code Error:}, and the exit code. */
+public final class ToolFailure extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    /** All failures that have no special code. */
+    public static final int ERROR = 1;
+
+    /** A {@linkplain Command#strict strict} command was used in a wrong way. */
+    public static final int WRONG_USAGE = 2;
+
+    /** The client could not be created, or a lease could not be queried. */
+    public static final int BAD_CONNECTION = 2;
+
+    /** The input is malformed. */
+    public static final int INVALID_INPUT = 3;
+
+    /** A value or an output format is not supported. */
+    public static final int BAD_FEATURE = 4;
+
+    /** A stream ended before the user ended it. */
+    public static final int INTERRUPTED = 5;
+
+    /** The number or form of the arguments is wrong. */
+    public static final int BAD_ARGUMENTS = 128;
+
+    private final int code;
+    private final boolean isSilent;
+
+    private ToolFailure(int code, String message, boolean isSilent) {
+        super(message);
+        this.code = code;
+        this.isSilent = isSilent;
+    }
+
+    /** Creates a failure with one of the codes above, or with another program's exit code. */
+    public ToolFailure(int code, String message) {
+        this(code, message, false);
+    }
+
+    /** Creates a failure whose message has already been printed. */
+    public static ToolFailure silent(int code) {
+        return new ToolFailure(code, "", true);
+    }
+
+    public static ToolFailure error(String message) {
+        return new ToolFailure(ERROR, message);
+    }
+
+    /** {@link #ERROR} with the message of an exception. */
+    public static ToolFailure of(Exception cause) {
+        return error(String.valueOf(cause.getMessage()));
+    }
+
+    public static ToolFailure arguments(String message) {
+        return new ToolFailure(BAD_ARGUMENTS, message);
+    }
+
+    /** The text to print after {@code Error:}. */
+    public String text() {
+        return String.valueOf(getMessage());
+    }
+
+    public int code() {
+        return code;
+    }
+
+    /** Whether the message has already been printed. */
+    public boolean isSilent() {
+        return isSilent;
+    }
+}

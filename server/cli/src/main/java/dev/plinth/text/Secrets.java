@@ -1,0 +1,110 @@
+package dev.plinth.text;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Hides the secrets in what a user has typed, before a program repeats it. It expects mistakes,
+ * because refused input is what gets repeated. In doubt, it hides too much.
+ */
+public final class Secrets {
+    /** What stands in place of a secret. */
+    public static final String HIDDEN = "(hidden)";
+
+    private static final Pattern SECRET_FLAG =
+            Pattern.compile("(?i)(?!no-)[\\w-]*(password|secret|jwt-token)");
+
+    /** These take {@code name:password}. */
+    private static final Pattern USER_FLAG = Pattern.compile("(?i)([\\w-]*-)?user");
+
+    private static final Pattern FLAG = Pattern.compile("(?s)(-+([\\w-]+))(?:=(.*))?");
+    private static final Pattern FLAG_IN_TEXT = Pattern.compile("(?<![\\w-])-+([\\w-]+)=");
+    private static final Pattern BEFORE_URL = Pattern.compile("(?<=://)");
+
+    /** A password may contain any character, so the last @ ends it. */
+    private static final Pattern LOGIN = Pattern.compile("(?s)^[^/].*(?=@|%40)");
+
+    /** The same without a scheme before it, also as the value of a parameter. */
+    private static final Pattern BARE_LOGIN =
+            Pattern.compile("(?<![^\\s\"=,])[\\w.-]++:(?!//)\\S+(?=@|%40)");
+
+    /** No bucket has a colon, so this is a key in the wrong place. */
+    private static final Pattern KEY_AS_BUCKET =
+            Pattern.compile("(?i)(?<=s3://)[\\w.-]+:[^\\s\"]+");
+
+    private static final Pattern PARAMETER =
+            Pattern.compile(
+                    "(?<=[?&])(?!(?:endpoint|region|style|ca-file|credentials-file)="
+                            + "|credentials=[a-z-]{1,16}(?![^&\\s\"]))"
+                            + "([\\w-]{1,30}=)?[^&\\s\"]+");
+
+    /** The content of a key file, pasted where its name belongs: PEM, or 32 bytes in Base64. */
+    private static final Pattern KEY =
+            Pattern.compile(
+                    "(?s)-----BEGIN [A-Z ]*PRIVATE KEY.*?(?:END [A-Z ]*-----|$)"
+                            + "|(?<![\\w/+])[A-Za-z0-9+/]{43}=");
+
+    private Secrets() {}
+
+    /** The value of a flag, whose name has no leading dashes. */
+    public static String inValue(String flag, String value) {
+        if (SECRET_FLAG.matcher(flag).matches() && !value.isEmpty()) {
+            return HIDDEN;
+        }
+        int colon = value.indexOf(':');
+        if (USER_FLAG.matcher(flag).matches() && colon >= 0) {
+            return value.substring(0, colon + 1) + HIDDEN;
+        }
+        return withoutLoginsAndKeys(value);
+    }
+
+    /** A command line, word for word. */
+    public static List<String> inArguments(List<String> words) {
+        List<String> shown = new ArrayList<>();
+        String flag = "";
+        boolean isValueNext = false;
+        for (String word : words) {
+            Matcher parts = FLAG.matcher(word);
+            if (isValueNext && holdsSecret(flag)) {
+                shown.add(inValue(flag, word));
+                isValueNext = false;
+            } else if (parts.matches()) {
+                flag = parts.group(2);
+                isValueNext = parts.group(3) == null;
+                shown.add(
+                        isValueNext ? word : parts.group(1) + "=" + inValue(flag, parts.group(3)));
+            } else {
+                // A stray word after a password is probably the rest of it, without quotes.
+                shown.add(holdsSecret(flag) ? HIDDEN : withoutLoginsAndKeys(word));
+            }
+        }
+        return shown;
+    }
+
+    /** A message that may quote flags and URLs. */
+    public static String inText(String text) {
+        for (Matcher flag = FLAG_IN_TEXT.matcher(text); flag.find(); ) {
+            if (holdsSecret(flag.group(1))) {
+                return withoutLoginsAndKeys(text.substring(0, flag.end()))
+                        + inValue(flag.group(1), text.substring(flag.end()));
+            }
+        }
+        return withoutLoginsAndKeys(text);
+    }
+
+    private static boolean holdsSecret(String flag) {
+        return SECRET_FLAG.matcher(flag).matches() || USER_FLAG.matcher(flag).matches();
+    }
+
+    private static String withoutLoginsAndKeys(String text) {
+        String[] parts = BEFORE_URL.split(KEY.matcher(text).replaceAll(HIDDEN));
+        for (int i = 1; i < parts.length; i++) {
+            parts[i] = LOGIN.matcher(parts[i]).replaceFirst(HIDDEN);
+            parts[i] = PARAMETER.matcher(parts[i]).replaceAll("$1" + HIDDEN);
+        }
+        String shown = BARE_LOGIN.matcher(String.join("", parts)).replaceAll(HIDDEN);
+        return KEY_AS_BUCKET.matcher(shown).replaceAll(HIDDEN);
+    }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package dev.plinth.text;
+
+import org.jspecify.annotations.NullMarked;

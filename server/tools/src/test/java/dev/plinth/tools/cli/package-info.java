@@ -1,4 +1,0 @@
-@NullMarked
-package dev.plinth.tools.cli;
-
-import org.jspecify.annotations.NullMarked;
