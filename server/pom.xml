@@ -15,7 +15,7 @@
 
   <modules>
     <module>api</module>
-    <module>common</module>
+    <module>connections</module>
     <module>cli</module>
     <module>report</module>
     <module>bolt</module>
@@ -32,6 +32,7 @@
     <module>tools</module>
     <module>proxy</module>
     <module>lab</module>
+    <module>deprecated/common</module>
     <module>deprecated/features</module>
     <module>testing</module>
   </modules>

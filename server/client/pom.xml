@@ -25,7 +25,7 @@
     </dependency>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-common</artifactId>
+      <artifactId>plinth-server-connections</artifactId>
       <version>${project.version}</version>
     </dependency>
     <dependency>

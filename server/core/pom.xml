@@ -20,7 +20,7 @@
     </dependency>
     <dependency>
       <groupId>dev.plinth</groupId>
-      <artifactId>plinth-server-common</artifactId>
+      <artifactId>plinth-server-connections</artifactId>
       <version>${project.version}</version>
     </dependency>
     <dependency>
@@ -255,7 +255,7 @@
             <configuration>
               <includeScope>runtime</includeScope>
               <includeGroupIds>dev.plinth,io.netty</includeGroupIds>
-              <excludeArtifactIds>plinth-cli,plinth-server-api,plinth-server-common,plinth-server-transport</excludeArtifactIds>
+              <excludeArtifactIds>plinth-cli,plinth-server-api,plinth-server-connections,plinth-server-transport</excludeArtifactIds>
               <outputDirectory>${dist}/lib/modules</outputDirectory>
               <overWriteSnapshots>true</overWriteSnapshots>
             </configuration>

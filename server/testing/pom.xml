@@ -82,6 +82,12 @@
     <!-- Whoever installs this module with -am also gets the deprecated artifacts, which older projects may name. -->
     <dependency>
       <groupId>dev.plinth</groupId>
+      <artifactId>plinth-server-common</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.plinth</groupId>
       <artifactId>plinth-server-features</artifactId>
       <version>${project.version}</version>
       <scope>test</scope>

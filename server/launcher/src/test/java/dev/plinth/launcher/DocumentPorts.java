@@ -1,6 +1,6 @@
 package dev.plinth.launcher;
 
-import dev.plinth.server.ports.FreePorts;
+import dev.plinth.server.sockets.FreePorts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Map;

@@ -5,7 +5,7 @@ import dev.plinth.server.boot.EmbeddedMember;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
-import dev.plinth.server.ports.FreePorts;
+import dev.plinth.server.sockets.FreePorts;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;

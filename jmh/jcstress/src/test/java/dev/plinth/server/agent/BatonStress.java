@@ -1,7 +1,5 @@
 package dev.plinth.server.agent;
 
-import dev.plinth.server.handover.Baton;
-import dev.plinth.server.handover.MpscQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.openjdk.jcstress.annotations.Actor;
 import org.openjdk.jcstress.annotations.Arbiter;

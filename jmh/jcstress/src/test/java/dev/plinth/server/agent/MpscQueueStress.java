@@ -1,6 +1,5 @@
 package dev.plinth.server.agent;
 
-import dev.plinth.server.handover.MpscQueue;
 import org.jspecify.annotations.Nullable;
 import org.openjdk.jcstress.annotations.Actor;
 import org.openjdk.jcstress.annotations.Arbiter;

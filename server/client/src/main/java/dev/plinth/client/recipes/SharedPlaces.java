@@ -1,7 +1,7 @@
 package dev.plinth.client.recipes;
 
 import dev.plinth.client.Bytes;
-import dev.plinth.server.queue.ContenderQueue.Place;
+import dev.plinth.server.locks.ContenderQueue.Place;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.Lock;

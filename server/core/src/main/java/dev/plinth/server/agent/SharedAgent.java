@@ -1,6 +1,5 @@
 package dev.plinth.server.agent;
 
-import dev.plinth.server.handover.Baton;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 

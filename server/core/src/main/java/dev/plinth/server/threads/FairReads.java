@@ -1,7 +1,7 @@
 package dev.plinth.server.threads;
 
-import dev.plinth.server.wire.BufferLoan;
-import dev.plinth.server.wire.LoanedReads;
+import dev.plinth.server.sockets.BufferLoan;
+import dev.plinth.server.sockets.LoanedReads;
 import dev.plinth.walio.io.Clock;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;

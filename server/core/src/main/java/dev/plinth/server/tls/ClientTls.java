@@ -4,7 +4,7 @@ import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.handshake.Dialer;
 import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.wire.ShortRecords;
+import dev.plinth.server.sockets.ShortRecords;
 import io.netty.channel.Channel;
 import io.netty.handler.ssl.SslHandler;
 import java.time.InstantSource;

@@ -6,7 +6,7 @@ import dev.plinth.server.handshake.TlsEngine;
 import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.observability.LineAllowance;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.wire.ShortRecords;
+import dev.plinth.server.sockets.ShortRecords;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.server.x509.RefusedCertificate;
 import dev.plinth.server.x509.RevocationList;

@@ -6,7 +6,7 @@ import dev.plinth.server.boot.warmup.WarmUp;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
-import dev.plinth.server.ports.FreePorts;
+import dev.plinth.server.sockets.FreePorts;
 import java.io.IOException;
 import java.lang.management.CompilationMXBean;
 import java.lang.management.ManagementFactory;

@@ -1,6 +1,5 @@
 package dev.plinth.server.agent;
 
-import dev.plinth.server.handover.MpscQueue;
 import dev.plinth.walio.peers.Sizes;
 import org.jetbrains.lincheck.datastructures.IntGen;
 import org.jetbrains.lincheck.datastructures.ModelCheckingOptions;

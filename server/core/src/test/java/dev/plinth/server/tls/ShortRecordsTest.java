@@ -3,8 +3,8 @@ package dev.plinth.server.tls;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.server.sockets.ShortRecords;
 import dev.plinth.server.testing.TestAuthority;
-import dev.plinth.server.wire.ShortRecords;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.ByteBufUtil;

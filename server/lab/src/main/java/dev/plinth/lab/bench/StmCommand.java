@@ -15,7 +15,7 @@ import dev.plinth.client.TlsConfig;
 import dev.plinth.client.engine.TlsFiles;
 import dev.plinth.client.recipes.Isolation;
 import dev.plinth.client.recipes.Stm;
-import dev.plinth.server.queue.ContenderQueue;
+import dev.plinth.server.locks.ContenderQueue;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;

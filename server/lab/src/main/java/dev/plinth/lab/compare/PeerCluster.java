@@ -8,7 +8,7 @@ import dev.plinth.lab.conditions.DelayedLinks;
 import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.conditions.ResourceLimits;
 import dev.plinth.lab.torture.cluster.ProcessGuardian;
-import dev.plinth.server.ports.FreePorts;
+import dev.plinth.server.sockets.FreePorts;
 import dev.plinth.tools.cluster.Folders;
 import io.netty.handler.ssl.SslContext;
 import java.io.IOException;

@@ -4,7 +4,7 @@ import dev.plinth.lab.compare.PeerCluster;
 import dev.plinth.lab.compare.PeerMeasurement;
 import dev.plinth.lab.compare.PeerProcess;
 import dev.plinth.lab.load.FirstWrites;
-import dev.plinth.server.ports.FreePorts;
+import dev.plinth.server.sockets.FreePorts;
 import dev.plinth.tools.load.Latencies;
 import java.io.IOException;
 import java.time.Duration;

@@ -6,7 +6,7 @@ import dev.plinth.client.Put;
 import dev.plinth.client.TlsConfig;
 import dev.plinth.client.Txn;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
-import dev.plinth.server.ports.FreePorts;
+import dev.plinth.server.sockets.FreePorts;
 import java.io.IOException;
 
 /**

@@ -6,7 +6,7 @@ import dev.plinth.cli.Command;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
-import dev.plinth.server.queue.ContenderQueue;
+import dev.plinth.server.locks.ContenderQueue;
 import dev.plinth.text.RawText;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.LeaseSession;

@@ -3,7 +3,7 @@ package dev.plinth.tools.ctl;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.plinth.cli.ToolFailure;
-import dev.plinth.server.files.CredentialFiles;
+import dev.plinth.server.pem.CredentialFiles;
 import dev.plinth.server.x509.Authorities;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.text.FileErrors;

@@ -3,7 +3,7 @@ package dev.plinth.tools.ctl;
 import dev.plinth.cli.Console;
 import dev.plinth.cli.ProcessWords;
 import dev.plinth.server.handshake.JdkSettings;
-import dev.plinth.server.ports.FreePorts;
+import dev.plinth.server.sockets.FreePorts;
 import dev.plinth.server.x509.Authorities;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package dev.plinth.tools.decode;
 
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FileDescriptor;
-import dev.plinth.server.libraries.LibraryFolder;
+import dev.plinth.server.boot.extension.LibraryFolder;
 import java.io.IOException;
 import java.util.Map;
 import java.util.regex.Matcher;

@@ -1,6 +1,6 @@
 package dev.plinth.server.backup.archive;
 
-import dev.plinth.server.libraries.LibraryFolder;
+import dev.plinth.server.boot.extension.LibraryFolder;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.util.ServiceLoader;

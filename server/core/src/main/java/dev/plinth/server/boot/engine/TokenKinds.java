@@ -1,8 +1,8 @@
 package dev.plinth.server.boot.engine;
 
-import dev.plinth.server.files.CredentialFiles;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.pem.CredentialFiles;
 import dev.plinth.server.state.auth.JwtException;
 import dev.plinth.server.state.auth.JwtOptions;
 import dev.plinth.server.state.auth.JwtTokens;

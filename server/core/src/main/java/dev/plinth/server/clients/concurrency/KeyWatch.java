@@ -7,7 +7,7 @@ import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.queue.WatchingStore;
+import dev.plinth.server.locks.WatchingStore;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import java.io.IOException;

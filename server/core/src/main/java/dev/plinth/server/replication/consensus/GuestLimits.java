@@ -2,7 +2,6 @@ package dev.plinth.server.replication.consensus;
 
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.EntryType;
-import dev.plinth.server.entry.SmallWrites;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
 

@@ -2,8 +2,8 @@ package dev.plinth.server.replication.reads;
 
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.ReadState;
+import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.handover.MpscQueue;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.RequestIds;
 import dev.plinth.server.state.result.RefusedException;

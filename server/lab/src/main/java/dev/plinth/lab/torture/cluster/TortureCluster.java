@@ -4,7 +4,7 @@ import dev.plinth.client.CallOptions;
 import dev.plinth.client.Cluster;
 import dev.plinth.client.ClusterMember;
 import dev.plinth.client.EtcdException;
-import dev.plinth.server.ports.FreePorts;
+import dev.plinth.server.sockets.FreePorts;
 import dev.plinth.tools.cluster.MemberProcess;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -10,7 +10,7 @@ import dev.plinth.lab.torture.cluster.ProcessGuardian;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.faults.FaultLog;
 import dev.plinth.lab.torture.history.Violations;
-import dev.plinth.server.ports.FreePorts;
+import dev.plinth.server.sockets.FreePorts;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

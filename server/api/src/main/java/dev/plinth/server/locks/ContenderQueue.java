@@ -1,0 +1,166 @@
+package dev.plinth.server.locks;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.Compare;
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest.SortOrder;
+import dev.plinth.api.etcdserverpb.RangeRequest.SortTarget;
+import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.TxnResponse;
+import dev.plinth.server.key.KeyBytes;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The queue of all clients that compete for a lock or an election, with the same keys as in etcd's
+ * Go client. Each contender has the key {@code name/lease}, with the lease in hexadecimal. The key
+ * that was created first belongs to the holder or leader.
+ *
+ * <p>Each contender waits for the one directly before it, not for the first one. So when one
+ * leaves, only one other reads the queue again.
+ *
+ * @param <E> what the store may throw
+ */
+public final class ContenderQueue<E extends Exception> {
+    /** Where the keys are. */
+    public interface Store<E extends Exception> {
+        TxnResponse txn(TxnRequest request) throws E;
+
+        /**
+         * Waits until a key is deleted that existed at a revision. May return earlier.
+         *
+         * @return false to give up waiting
+         */
+        boolean awaitDeletion(ByteString key, long revision) throws E, InterruptedException;
+    }
+
+    /** A contender's key. If it is deleted and created again, that is another place. */
+    public record Place(ByteString key, long createRevision) {}
+
+    /**
+     * The result of {@link #enter}.
+     *
+     * @param isFirst whether it is the contender's turn
+     * @param response has succeeded if the lease had no place before
+     */
+    public record Entry(Place place, boolean isFirst, TxnResponse response) {}
+
+    private final ByteString prefix;
+    private final Store<E> store;
+
+    public ContenderQueue(ByteString name, Store<E> store) {
+        this.prefix = name.concat(ByteString.copyFromUtf8("/"));
+        this.store = store;
+    }
+
+    /** A request for the contender that was created first. Its range covers the whole queue. */
+    public RangeRequest oldest() {
+        return RangeRequest.newBuilder()
+                .setKey(prefix)
+                .setRangeEnd(KeyBytes.prefixEnd(prefix))
+                .setLimit(1)
+                .setSortTarget(SortTarget.CREATE)
+                .setSortOrder(SortOrder.ASCEND)
+                .build();
+    }
+
+    /** Joins the queue. A lease that is already in it keeps its place and its value. */
+    public Entry enter(long lease, ByteString value) throws E {
+        // Like etcd, this writes a negative id with a minus sign.
+        ByteString key = prefix.concat(ByteString.copyFromUtf8(Long.toString(lease, 16)));
+        TxnResponse entered =
+                store.txn(
+                        ifStanding(new Place(key, 0))
+                                .addSuccess(put(key, value, lease))
+                                .addSuccess(read(oldest()))
+                                .addFailure(read(key))
+                                .addFailure(read(oldest()))
+                                .build());
+        long created =
+                entered.getSucceeded()
+                        ? entered.getHeader().getRevision()
+                        : range(entered, 0).getKvs(0).getCreateRevision();
+        RangeResponse oldest = range(entered, 1);
+        boolean isFirst =
+                oldest.getKvsCount() == 0 || oldest.getKvs(0).getCreateRevision() == created;
+        return new Entry(new Place(key, created), isFirst, entered);
+    }
+
+    /**
+     * Waits until all earlier contenders have left.
+     *
+     * @return the contender's own key; null if it has lost its place, as when its lease has ended,
+     *     or if the store gave up waiting
+     */
+    public @Nullable RangeResponse awaitTurn(Place place) throws E, InterruptedException {
+        RangeRequest ahead =
+                oldest().toBuilder()
+                        .setSortOrder(SortOrder.DESCEND)
+                        .setMaxCreateRevision(place.createRevision() - 1)
+                        .setKeysOnly(true)
+                        .build();
+        TxnRequest look =
+                ifStanding(place).addSuccess(read(ahead)).addSuccess(read(place.key())).build();
+        while (true) {
+            TxnResponse now = store.txn(look);
+            if (!now.getSucceeded()) {
+                return null;
+            }
+            if (range(now, 0).getKvsCount() == 0) {
+                return range(now, 1).toBuilder().setHeader(now.getHeader()).build();
+            }
+            ByteString before = range(now, 0).getKvs(0).getKey();
+            // The contender's own value may be large, and the wait long.
+            now = now.toBuilder().clearResponses().build();
+            if (!store.awaitDeletion(before, now.getHeader().getRevision())) {
+                return null;
+            }
+        }
+    }
+
+    /** Changes a contender's value. The transaction succeeds unless the place is lost. */
+    public TxnResponse proclaim(Place place, long lease, ByteString value) throws E {
+        return store.txn(ifStanding(place).addSuccess(put(place.key(), value, lease)).build());
+    }
+
+    /** Leaves the queue, unless the place is already lost. So it does no harm to repeat this. */
+    public TxnResponse leave(Place place) throws E {
+        DeleteRangeRequest.Builder deletion = DeleteRangeRequest.newBuilder().setKey(place.key());
+        return store.txn(
+                ifStanding(place)
+                        .addSuccess(RequestOp.newBuilder().setRequestDeleteRange(deletion))
+                        .build());
+    }
+
+    /** A key that does not exist has the create revision 0. */
+    private static TxnRequest.Builder ifStanding(Place place) {
+        return TxnRequest.newBuilder()
+                .addCompare(
+                        Compare.newBuilder()
+                                .setKey(place.key())
+                                .setTarget(Compare.CompareTarget.CREATE)
+                                .setResult(Compare.CompareResult.EQUAL)
+                                .setCreateRevision(place.createRevision()));
+    }
+
+    private static RequestOp put(ByteString key, ByteString value, long lease) {
+        return RequestOp.newBuilder()
+                .setRequestPut(PutRequest.newBuilder().setKey(key).setValue(value).setLease(lease))
+                .build();
+    }
+
+    private static RequestOp read(ByteString key) {
+        return read(RangeRequest.newBuilder().setKey(key).build());
+    }
+
+    private static RequestOp read(RangeRequest request) {
+        return RequestOp.newBuilder().setRequestRange(request).build();
+    }
+
+    private static RangeResponse range(TxnResponse response, int index) {
+        return response.getResponses(index).getResponseRange();
+    }
+}

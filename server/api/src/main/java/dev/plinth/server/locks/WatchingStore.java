@@ -1,0 +1,111 @@
+package dev.plinth.server.locks;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.api.etcdserverpb.ResponseHeader;
+import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.api.mvccpb.Event;
+import dev.plinth.api.mvccpb.KeyValue;
+
+/**
+ * A store for queues that follows their keys with plain watches, as etcd's Go client does.
+ *
+ * @param <E> what reading and watching may throw
+ */
+public abstract class WatchingStore<E extends Exception> implements ContenderQueue.Store<E> {
+    /** An open watch. */
+    public interface Changes<E extends Exception> extends AutoCloseable {
+        /** Waits for the next response of the server. */
+        WatchResponse next() throws E, InterruptedException;
+
+        @Override
+        void close();
+    }
+
+    /** Is told about each new leader, and when the leader changes its value. */
+    @FunctionalInterface
+    public interface Observer<X extends Exception> {
+        /** The response contains only the leader's key. */
+        void leads(RangeResponse leader) throws X, InterruptedException;
+    }
+
+    protected abstract RangeResponse range(RangeRequest request) throws E;
+
+    /** Watches the keys from {@code key} to {@code end}. An empty end watches a single key. */
+    protected abstract Changes<E> watch(ByteString key, ByteString end, long startRevision)
+            throws E, InterruptedException;
+
+    @Override
+    public final boolean awaitDeletion(ByteString key, long revision)
+            throws E, InterruptedException {
+        this.<E>follow(key, revision, _ -> {});
+        return true;
+    }
+
+    /** Returns the leader of an election. The response has no key if there is none. */
+    public final RangeResponse leader(ByteString name) throws E {
+        return range(new ContenderQueue<>(name, this).oldest());
+    }
+
+    /** Reports the leaders of an election until something fails or the thread is interrupted. */
+    public final <X extends Exception> void observe(ByteString name, Observer<X> observer)
+            throws E, X, InterruptedException {
+        RangeRequest oldest = new ContenderQueue<>(name, this).oldest();
+        while (true) {
+            RangeResponse leader = awaitLeader(oldest);
+            observer.leads(leader);
+            // The value may be large, and the wait long.
+            leader = withoutValue(leader);
+            follow(leader.getKvs(0).getKey(), leader.getHeader().getRevision() + 1, observer);
+        }
+    }
+
+    /** Copies the key, which may share an array with the value. */
+    private static RangeResponse withoutValue(RangeResponse leader) {
+        ByteString key = ByteString.copyFrom(leader.getKvs(0).getKey().asReadOnlyByteBuffer());
+        return response(leader.getHeader(), KeyValue.newBuilder().setKey(key).build());
+    }
+
+    private RangeResponse awaitLeader(RangeRequest oldest) throws E, InterruptedException {
+        RangeResponse present = range(oldest);
+        if (present.getKvsCount() > 0) {
+            return present;
+        }
+        long revision = present.getHeader().getRevision();
+        try (Changes<E> changes = watch(oldest.getKey(), oldest.getRangeEnd(), revision)) {
+            while (true) {
+                WatchResponse response = changes.next();
+                for (Event event : response.getEventsList()) {
+                    if (event.getType() == Event.EventType.PUT) {
+                        // The response may also contain later changes, which must not be skipped.
+                        long put = event.getKv().getModRevision();
+                        return response(
+                                response.getHeader().toBuilder().setRevision(put).build(),
+                                event.getKv());
+                    }
+                }
+            }
+        }
+    }
+
+    /** Reports each new value of a key until the key is deleted. */
+    private <X extends Exception> void follow(ByteString key, long from, Observer<X> observer)
+            throws E, X, InterruptedException {
+        try (Changes<E> changes = watch(key, ByteString.EMPTY, from)) {
+            while (true) {
+                WatchResponse response = changes.next();
+                for (Event event : response.getEventsList()) {
+                    if (event.getType() == Event.EventType.DELETE) {
+                        return;
+                    }
+                    observer.leads(response(response.getHeader(), event.getKv()));
+                }
+            }
+        }
+    }
+
+    private static RangeResponse response(ResponseHeader header, KeyValue leader) {
+        return RangeResponse.newBuilder().setHeader(header).addKvs(leader).build();
+    }
+}

@@ -1,5 +1,0 @@
-/** The queue of keys behind locks and elections, for the server, the client and the tools. */
-@NullMarked
-package dev.plinth.server.queue;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,119 @@
+package dev.plinth.server.handshake;
+
+import dev.plinth.server.pem.CredentialFiles;
+import java.io.IOException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * The last usable content of files that may be replaced at any time.
+ *
+ * <p>Each call of {@link #current} reads the files, which are a few kilobytes in the page cache,
+ * but only parses them if they have changed. Thread-safe.
+ */
+final class WatchedFiles<T> {
+    /** Parses the files, which are in the order of their paths. */
+    interface Parser<T> {
+        T parse(byte[][] contents) throws GeneralSecurityException;
+    }
+
+    /** Throws if the new content must not replace the old. */
+    interface Approval<T> {
+        void check(T old, T changed) throws GeneralSecurityException;
+    }
+
+    /** A refused certificate may become valid, or its CA trusted, without a change of its file. */
+    private static final int RETRY_SECONDS = 5;
+
+    private final List<Path> paths;
+    private final Parser<T> parser;
+    private final Approval<T> approval;
+    private final Consumer<T> onChange;
+    private final Renewals renewals;
+    private final InstantSource clock;
+    private T value;
+    private byte[][] used;
+    private byte[][] refused = {};
+    private Instant retry = Instant.MIN;
+
+    /** Whether the present problem has been reported. */
+    private boolean isUnreadable;
+
+    /** Reads the files for the first time, which needs no approval. */
+    WatchedFiles(
+            List<Path> paths,
+            Parser<T> parser,
+            Approval<T> approval,
+            Consumer<T> onChange,
+            Renewals renewals,
+            InstantSource clock)
+            throws IOException, GeneralSecurityException {
+        this.paths = paths;
+        this.parser = parser;
+        this.approval = approval;
+        this.onChange = onChange;
+        this.renewals = renewals;
+        this.clock = clock;
+        this.used = read(paths);
+        this.value = parser.parse(used);
+    }
+
+    private static byte[][] read(List<Path> paths) throws IOException {
+        byte[][] contents = new byte[paths.size()][];
+        for (int i = 0; i < contents.length; i++) {
+            try {
+                contents[i] = CredentialFiles.read(paths.get(i));
+            } catch (FileSystemException e) {
+                throw e;
+            } catch (IOException e) {
+                // For a directory, the JDK does not name the path.
+                throw new IOException("read " + paths.get(i) + ": " + e.getMessage(), e);
+            }
+        }
+        return contents;
+    }
+
+    /** Returns the same object as long as the files do not change, or are unusable. */
+    synchronized T current() {
+        try {
+            byte[][] contents = read(paths);
+            isUnreadable = false;
+            if (!Arrays.deepEquals(contents, used)) {
+                consider(contents);
+            }
+        } catch (IOException e) {
+            if (!isUnreadable) {
+                isUnreadable = true;
+                renewals.refused(paths.getFirst(), Reasons.ofFile(e));
+            }
+        }
+        return value;
+    }
+
+    private void consider(byte[][] contents) {
+        boolean isKnown = Arrays.deepEquals(contents, refused);
+        if (isKnown && clock.instant().isBefore(retry)) {
+            return;
+        }
+        try {
+            T changed = parser.parse(contents);
+            approval.check(value, changed);
+            value = changed;
+            used = contents;
+            refused = new byte[0][];
+            onChange.accept(changed);
+        } catch (GeneralSecurityException e) {
+            refused = contents;
+            retry = clock.instant().plusSeconds(RETRY_SECONDS);
+            if (!isKnown) {
+                renewals.refused(paths.getFirst(), String.valueOf(e.getMessage()));
+            }
+        }
+    }
+}

@@ -1,0 +1,52 @@
+package dev.plinth.server.pem;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Reads certificates and keys, which may come from a pipe, as with {@code --cacert <(command)}.
+ * Several parts of a program read the same file, but a pipe gives its content only once. So this
+ * class keeps that content. Thread-safe.
+ */
+public final class CredentialFiles {
+    private record Content(byte[] bytes, boolean isFinal) {}
+
+    /** By device and inode. It is static, because a pipe is drained for the whole process. */
+    private static final Map<Object, Content> PIPES = new ConcurrentHashMap<>();
+
+    private CredentialFiles() {}
+
+    /** Reads a file. If it is a pipe and has nothing new, returns what it had before. */
+    public static byte[] read(Path file) throws IOException {
+        return read(file, /* isFinal= */ false);
+    }
+
+    /**
+     * Reads a file. If it is a pipe, this process never opens it again. Opening a named pipe waits
+     * for a writer, and there may be no second one.
+     */
+    public static byte[] readOnce(Path file) throws IOException {
+        return read(file, /* isFinal= */ true);
+    }
+
+    private static byte[] read(Path file, boolean isFinal) throws IOException {
+        BasicFileAttributes status = Files.readAttributes(file, BasicFileAttributes.class);
+        Object pipe = status.isOther() ? status.fileKey() : null;
+        if (pipe == null) {
+            return Files.readAllBytes(file);
+        }
+        Content known = PIPES.get(pipe);
+        if (known == null || !known.isFinal()) {
+            byte[] bytes = Files.readAllBytes(file);
+            if (known == null || bytes.length > 0) {
+                known = new Content(bytes, isFinal);
+                PIPES.put(pipe, known);
+            }
+        }
+        return known.bytes().clone();
+    }
+}

@@ -1,0 +1,9 @@
+/**
+ * Keys and certificates in PEM files. The JDK parses what is inside the blocks.
+ *
+ * <p>Everything is thread-safe.
+ */
+@NullMarked
+package dev.plinth.server.pem;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,62 @@
+package dev.plinth.server.sockets;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelPromise;
+import io.netty.handler.ssl.SslHandler;
+
+/**
+ * Writes the chunks of an HTTP/1.1 response that never ends. Netty's encoder would pass on a
+ * chunk's size, its data and its end as three buffers, which TLS then copies together again.
+ */
+public final class ChunkWriter {
+    private static final int LINE_END = '\r' << Byte.SIZE | '\n';
+    private static final int LINE_END_BYTES = 2;
+
+    /** Room for the longest line with a size. */
+    private static final int HEAD_BYTES = 2 * Integer.BYTES + LINE_END_BYTES;
+
+    private final ChannelHandlerContext codec;
+    private final BufferLoan loan = new BufferLoan();
+
+    /** Writes past the HTTP codec that has sent the head of the response. */
+    public ChunkWriter(ChannelHandlerContext codec) {
+        this.codec = codec;
+        SslHandler tls = codec.pipeline().get(SslHandler.class);
+        if (tls != null) {
+            // It would copy a chunk to fill up the record of the previous one.
+            tls.setWrapDataSize(0);
+        }
+    }
+
+    /** A buffer for the data of a chunk. It has room for at least {@code bytes}, and can grow. */
+    public ByteBuf begin(int bytes) {
+        int capacity = HEAD_BYTES + bytes + LINE_END_BYTES;
+        ByteBuf lent = capacity <= BufferLoan.BYTES ? loan.begin(codec.alloc()) : null;
+        ByteBuf chunk = lent == null ? codec.alloc().ioBuffer(capacity) : lent;
+        return chunk.setIndex(HEAD_BYTES, HEAD_BYTES);
+    }
+
+    /** Whether a buffer from {@link #begin} takes so much more without growing. */
+    public static boolean hasRoom(ByteBuf chunk, int bytes) {
+        return chunk.writableBytes() - LINE_END_BYTES >= bytes;
+    }
+
+    /**
+     * Writes a buffer from {@link #begin}, which must not be empty: that would end the response.
+     */
+    public void write(ByteBuf chunk, ChannelPromise promise) {
+        int start = HEAD_BYTES - LINE_END_BYTES;
+        chunk.setShort(start, LINE_END);
+        for (int rest = chunk.readableBytes(); rest != 0; rest >>>= 4) {
+            chunk.setByte(--start, Character.forDigit(rest & 0xF, 16));
+        }
+        var _ = codec.write(chunk.writeShort(LINE_END).readerIndex(start), promise);
+    }
+
+    /** Sends what has been written. */
+    public void flush() {
+        codec.flush();
+        loan.end();
+    }
+}

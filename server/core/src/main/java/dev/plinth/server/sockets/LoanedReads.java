@@ -1,0 +1,49 @@
+package dev.plinth.server.sockets;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.channel.RecvByteBufAllocator;
+import io.netty.util.UncheckedBooleanSupplier;
+
+/**
+ * Reads into a {@link BufferLoan} unless a larger buffer is due. Sizes that follow the previous
+ * reads would split a value that comes after a few short messages, which costs a second system call
+ * and a copy.
+ *
+ * @param sizes decides how often to read, and the sizes of all other buffers
+ */
+public record LoanedReads(RecvByteBufAllocator sizes) implements RecvByteBufAllocator {
+    @Override
+    @SuppressWarnings("deprecation") // of the interface, which has no successor yet
+    public Handle newHandle() {
+        return new Reads((ExtendedHandle) sizes.newHandle());
+    }
+
+    private static final class Reads extends DelegatingHandle implements ExtendedHandle {
+        private final ExtendedHandle sizes;
+        private final BufferLoan loan = new BufferLoan();
+
+        Reads(ExtendedHandle sizes) {
+            super(sizes);
+            this.sizes = sizes;
+        }
+
+        @Override
+        public ByteBuf allocate(ByteBufAllocator allocator) {
+            loan.end();
+            ByteBuf lent = sizes.guess() <= BufferLoan.BYTES ? loan.begin(allocator) : null;
+            return lent == null ? sizes.allocate(allocator) : lent;
+        }
+
+        @Override
+        public void readComplete() {
+            loan.end();
+            sizes.readComplete();
+        }
+
+        @Override
+        public boolean continueReading(UncheckedBooleanSupplier hasMore) {
+            return sizes.continueReading(hasMore);
+        }
+    }
+}
