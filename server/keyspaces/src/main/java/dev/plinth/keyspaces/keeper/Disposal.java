@@ -2,7 +2,7 @@ package dev.plinth.keyspaces.keeper;
 
 import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.server.shared.lifecycle.StartException;
+import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.storage.DamageException;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
