@@ -138,9 +138,27 @@ public final class Trash implements Agent, AutoCloseable {
                 return null;
             }
             DiskFile file = disk.open(path, 0, OpenFlag.WRITE);
-            return new Item(file, status.sizeBytes(), clock.monotonicNanos(), false);
+            Item item = new Item(file, status.sizeBytes(), clock.monotonicNanos(), false);
+            if (canShrinkLater(file)) {
+                return item;
+            }
+            free(item);
+            return null;
         } catch (IOException _) {
             return null; // The removal needs no descriptor, and reports a broken disk.
+        }
+    }
+
+    /**
+     * A file system that cannot tell who uses a file allows no steps. NFS and FUSE would also
+     * rename an open file instead of removing it, and its folder could then not be removed.
+     */
+    private static boolean canShrinkLater(DiskFile file) {
+        try {
+            var _ = file.isLastReference();
+            return true;
+        } catch (IOException _) {
+            return false;
         }
     }
 
@@ -218,7 +236,7 @@ public final class Trash implements Agent, AutoCloseable {
             }
             return true;
         } catch (IOException _) {
-            return true; // Some file systems cannot tell who uses a file.
+            return true; // The kernel frees the rest.
         } finally {
             if (!isKept) {
                 free(item);

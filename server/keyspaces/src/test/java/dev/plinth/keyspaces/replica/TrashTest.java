@@ -123,6 +123,23 @@ class TrashTest {
     }
 
     @Test
+    void fileIsNotOpenDuringItsRemovalOnAFileSystemLikeNfs() throws IOException {
+        Disk nfs =
+                new ForwardingDisk(real) {
+                    @Override
+                    public DiskFile open(Path path, int mode, OpenFlag... flags)
+                            throws IOException {
+                        // It does not pass isLastReference on, which therefore fails.
+                        return new ForwardingFile(super.open(path, mode, flags)) {};
+                    }
+                };
+        try (Trash remote = trashOn(nfs)) {
+            remote.remove(FILE, () -> assertThat(real.openFileCount()).isZero());
+            assertThat(real.openFileCount()).isZero();
+        }
+    }
+
+    @Test
     void fileStaysWholeIfItsRemovalFails() throws IOException {
         real.faults().fail(CallKind.REMOVE, 1, Errno.EIO);
         assertThatThrownBy(this::delete).isInstanceOf(IOException.class);
