@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Applies all rules to one member. A topic without a fault gets a finding that says so. */
 public final class Examination {
+    /** The topic that says whether etcd could replace the members. Only {@code ctl} adds it. */
+    public static final String WAY_BACK = "way back";
+
     /** The topics, in the order in which they are shown. */
     public static final List<String> TOPICS =
             List.of(
@@ -30,7 +33,8 @@ public final class Examination {
                     "certificates",
                     "versions",
                     "backup",
-                    "load");
+                    "load",
+                    WAY_BACK);
 
     /**
      * The topic of the keyspaces. {@code ctl doctor} asks for more about them than is found here.

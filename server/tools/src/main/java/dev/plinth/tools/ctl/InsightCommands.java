@@ -74,6 +74,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
                 .describe(
                         """
                         Examines members, leader, alarms, disks, slow calls, quota, compaction, peers, clocks, certificates, versions, backup and keyspaces.
+                        It also says whether the way back to etcd is open, and what closes it. That does not change the exit code.
                         The exit code is 0 if all is well, 1 for warnings, 2 for errors, and 3 if no member could be examined.
                         """)
                 .flags(

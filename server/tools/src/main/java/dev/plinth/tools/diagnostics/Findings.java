@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
 /**
  * The findings about a whole cluster.
  *
- * @param level that of the worst finding
+ * @param level that of the worst finding, apart from those about the way back to etcd
  * @param findings the worst first
  */
 record Findings(Severity level, List<Shared> findings) {
@@ -76,7 +76,12 @@ record Findings(Severity level, List<Shared> findings) {
                                 finding.remedy()));
             }
         }
-        return new Findings(shown.getFirst().level(), shown);
+        Shared worst =
+                shown.stream()
+                        .filter(finding -> !finding.topic().equals(Examination.WAY_BACK))
+                        .findFirst()
+                        .orElseThrow();
+        return new Findings(worst.level(), shown);
     }
 
     /** A member's name, or its ID if it has none. Safe to print. */

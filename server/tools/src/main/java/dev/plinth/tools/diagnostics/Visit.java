@@ -77,7 +77,7 @@ record Visit(
                 if (checkup.isReplica()) {
                     members = members(client, flags);
                 }
-                checkup = withMore(checkup, status, client, flags);
+                checkup = withMore(checkup, status, members, client, flags);
             }
             return new Visit(endpoint, checkup, "", false, members);
         } catch (CallFailure e) {
@@ -92,9 +92,13 @@ record Visit(
         }
     }
 
-    /** Adds the findings about the steward and the main store's keyspaces. */
+    /** Adds the findings about the steward, the keyspaces and the way back to etcd. */
     private static Checkup withMore(
-            Checkup checkup, StatusResponse status, EtcdClient client, ParsedFlags flags)
+            Checkup checkup,
+            StatusResponse status,
+            List<Member> members,
+            EtcdClient client,
+            ParsedFlags flags)
             throws CallFailure {
         List<Diagnosis> findings = new ArrayList<>(checkup.findings());
         if (!flags.isOn("slow-calls")) {
@@ -115,6 +119,7 @@ record Visit(
                 findings.removeIf(summary -> summary.topic().equals(Examination.KEYSPACES));
                 findings.addAll(report.findings());
             }
+            findings.addAll(WayBack.ask(client, flags, status, members, checkup.isReplica()));
         }
         // A keyspace's replica may have another ID than its member.
         return new Checkup(

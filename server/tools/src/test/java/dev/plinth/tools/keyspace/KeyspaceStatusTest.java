@@ -93,6 +93,27 @@ class KeyspaceStatusTest extends OnFakeCluster {
     }
 
     @Test
+    void theDoctorSaysHowKeyspacesCloseTheWayBackToEtcd() {
+        String open = "way back      open to etcd 3.7\n";
+        String served = "etcd 3.7 cannot serve keyspaces, and the cluster has 1\n";
+        String listed = "would also admit clients that the main store does not list";
+        assertThat(ctl("doctor").out()).contains(open);
+
+        keyspace("create shop --client-name api");
+        keyspace("update main --admit listed --older-members refuse");
+        assertThat(ctl("doctor").out())
+                .contains(served, listed, "are kept out of the cluster")
+                .doesNotContain(open);
+        assertThat(ctl("doctor --slow-calls").out()).doesNotContain("way back");
+
+        keyspace("delete shop --confirm shop");
+        assertThat(ctl("doctor").out()).contains(listed).doesNotContain(served, open);
+
+        keyspace("update main --admit all --older-members allow");
+        assertThat(ctl("doctor").out()).contains(open);
+    }
+
+    @Test
     void otherCommandsReachAReplica() {
         keyspace("create shop --port 3000");
         first.replica("shop")

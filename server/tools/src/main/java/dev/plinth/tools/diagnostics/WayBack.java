@@ -1,0 +1,174 @@
+package dev.plinth.tools.diagnostics;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.Member;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.KeyspaceEntry;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.mvcc.quota.NamespaceQuotas;
+import dev.plinth.server.config.CompatVersion;
+import dev.plinth.server.diagnostics.Amounts;
+import dev.plinth.server.diagnostics.Diagnosis;
+import dev.plinth.server.diagnostics.Diagnosis.Severity;
+import dev.plinth.server.diagnostics.Examination;
+import dev.plinth.server.key.KeyBytes;
+import dev.plinth.server.observability.SafeText;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.EtcdClient;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Whether etcd could take the place of one Plinth member. The findings are at most notes, because
+ * an operator may have closed that way on purpose. See "Go back to etcd" in
+ * docs/operate/migration.md.
+ *
+ * @param members the cluster as this member knows it
+ * @param quotas the number of prefix quotas
+ * @param catalog null if the member's release has no keyspaces
+ */
+record WayBack(
+        StatusResponse status,
+        List<Member> members,
+        boolean isReplica,
+        long quotas,
+        @Nullable MemberReport catalog) {
+    private static final long RECOMMENDED_BYTES_MAX = 8L << 30;
+
+    /** Needs no quorum. A question that fails gives a note, and the other findings still count. */
+    static List<Diagnosis> ask(
+            EtcdClient client,
+            ParsedFlags flags,
+            StatusResponse status,
+            List<Member> members,
+            boolean isReplica) {
+        try {
+            MemberReport catalog =
+                    Questions.ask(
+                            client,
+                            KeyspaceCalls.REPORT,
+                            new MemberReport.Request("", MemberReport.Detail.CATALOG),
+                            Questions.deadline(flags, 0),
+                            MemberReport.class);
+            return new WayBack(status, members, isReplica, countQuotas(client, flags), catalog)
+                    .findings();
+        } catch (CallFailure e) {
+            return List.of(note("unknown: " + SafeText.of(e.text()), ""));
+        }
+    }
+
+    private static long countQuotas(EtcdClient client, ParsedFlags flags) throws CallFailure {
+        ByteString prefix = ByteString.copyFromUtf8(NamespaceQuotas.SPACE);
+        RangeRequest request =
+                RangeRequest.newBuilder()
+                        .setKey(prefix)
+                        .setRangeEnd(KeyBytes.prefixEnd(prefix))
+                        .setSerializable(true)
+                        .setCountOnly(true)
+                        .build();
+        return client.call(KVGrpc.getRangeMethod(), request, Questions.deadline(flags, 0))
+                .getCount();
+    }
+
+    /** One note for each obstacle, or else one finding that names the version of etcd. */
+    List<Diagnosis> findings() {
+        List<Diagnosis> obstacles = new ArrayList<>();
+        if (quotas > 0) {
+            obstacles.add(
+                    closed(
+                            "ignores prefix quotas, so its data would differ",
+                            "run plinth ctl del --prefix " + NamespaceQuotas.SPACE));
+        }
+        if (catalog != null) {
+            addKeyspaces(catalog, obstacles);
+        }
+        addLearners(obstacles);
+        return obstacles.isEmpty() ? List.of(open()) : obstacles;
+    }
+
+    private void addKeyspaces(MemberReport report, List<Diagnosis> obstacles) {
+        // During a restore, two entries have the same name.
+        long count =
+                report.keyspaces().stream()
+                        .filter(keyspace -> !keyspace.isDeleted())
+                        .map(KeyspaceEntry::name)
+                        .distinct()
+                        .count();
+        if (count > 0) {
+            obstacles.add(
+                    closed(
+                            "cannot serve keyspaces, and the cluster has " + count,
+                            "move each one out with plinth ctl keyspace snapshot, and delete it."));
+        }
+        MemberReport.Access access = report.access();
+        if (access != null && access.mainAdmitsOnlyListed()) {
+            obstacles.add(
+                    closed(
+                            "would also admit clients that the main store does not list",
+                            "stop trusting their certificates. Once no keyspace is left, run plinth ctl keyspace update main --admit all."));
+        }
+        if (access != null && access.refusesOlderMembers()) {
+            obstacles.add(
+                    closed(
+                            "and Plinth up to 0.4.0 are kept out of the cluster",
+                            "see \"Older members\" in docs/operate/keyspaces.md."));
+        }
+    }
+
+    private void addLearners(List<Diagnosis> obstacles) {
+        if (isReplica) {
+            obstacles.add(
+                    closed(
+                            "cannot run as a replica",
+                            "move this member's clients to the voters, and remove it."));
+        }
+        long learners = members.stream().filter(Member::getIsLearner).count();
+        if (learners > 1 && version() == CompatVersion.V3_5) {
+            obstacles.add(
+                    closed(
+                            "allows one learner, and the cluster has " + learners,
+                            "promote or remove the others. Then restart each member once with --snapshot-count=1, or etcd forgets some members."));
+        }
+    }
+
+    private Diagnosis open() {
+        String text = "open to etcd " + version().minor();
+        if (status.getDbSize() > RECOMMENDED_BYTES_MAX) {
+            return note(
+                    text
+                            + ", but it recommends at most 8 GiB, and the database has "
+                            + Amounts.bytes((double) status.getDbSize()),
+                    "Before you go back, delete keys, compact and defragment.");
+        }
+        // While the version changes, the doctor shows the member with the highest one.
+        int rank = List.of(CompatVersion.values()).indexOf(version());
+        return Diagnosis.fine(Examination.WAY_BACK, text, rank);
+    }
+
+    /**
+     * The oldest etcd that accepts the member's data. The version that the member announces can be
+     * higher: during a downgrade, or beside an older etcd.
+     */
+    private CompatVersion version() {
+        String stored = status.getStorageVersion();
+        return Objects.requireNonNullElse(
+                CompatVersion.ofCluster(stored.isEmpty() ? status.getVersion() : stored),
+                CompatVersion.V3_7);
+    }
+
+    private Diagnosis closed(String reason, String remedy) {
+        return note(
+                "closed, because etcd " + version().minor() + " " + reason,
+                "If you want to go back to etcd, " + remedy);
+    }
+
+    private static Diagnosis note(String text, String remedy) {
+        return Diagnosis.of(Severity.NOTE, Examination.WAY_BACK, text, remedy);
+    }
+}
