@@ -61,7 +61,7 @@ final class ClusterRules {
                     SafeText.of(alarm) + " is raised, so writes are refused",
                     alarm.equals("NOSPACE")
                             ? "See who takes the space with plinth ctl du. Delete or compact, run defrag --cluster, then alarm disarm (for a keyspace: keyspace update --quota, then keyspace disarm)."
-                            : "plinth ctl alarm list names the member. Remove it, delete its data, add it again, then alarm disarm (for a keyspace: keyspace repair, then keyspace disarm).");
+                            : "Compare the members with plinth ctl endpoint hashkv --cluster, and follow \"Members with different keys\" in docs/operate/troubleshooting.md (for a keyspace: keyspace repair, then keyspace disarm).");
         }
         exam.otherwise("alarms", "none", 0);
     }
