@@ -8,7 +8,7 @@ import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.MemberMetrics;
 import dev.plinth.server.boot.engine.PromotionMetrics;
 import dev.plinth.server.boot.engine.Surroundings;
-import dev.plinth.server.clients.api.OwnLeases;
+import dev.plinth.server.clients.api.LocalLeases;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.Fairness;
@@ -57,7 +57,7 @@ public final class ConnectedMember {
     private final Engine engine;
     private final Succession succession;
     private final Loops loops;
-    private final OwnLeases ownLeases;
+    private final LocalLeases localLeases;
     private final ClusterCalls members;
     private ServiceContext services;
     private final PeriodicTasks periodic;
@@ -94,8 +94,8 @@ public final class ConnectedMember {
         loops = new Loops(clock, around.metrics(), wired.threads.agents(), wired.files().parts());
         loops.start(engine, consensus, transport, wired.threads.sockets());
 
-        ownLeases =
-                new OwnLeases(
+        localLeases =
+                new LocalLeases(
                         local,
                         engine.lessor(),
                         (int) config.requests().requestBytesMax(),
@@ -116,7 +116,7 @@ public final class ConnectedMember {
                         forClients.apply(members),
                         new LeaderLeases(
                                 local,
-                                ownLeases,
+                                localLeases,
                                 peers.dialer(),
                                 threads.reads(),
                                 timeoutNanos,
@@ -153,7 +153,7 @@ public final class ConnectedMember {
      */
     public void share(Fairness fairness, String keyspace, RunningParts running) {
         services = services.sharing(fairness, keyspace);
-        running.onClose("share", services.share());
+        running.onClose("share", services.scheduler());
     }
 
     /** Changes the membership, whatever clients may do. */
@@ -171,8 +171,8 @@ public final class ConnectedMember {
     }
 
     /** Serves the requests for leases that other members forward. */
-    public LeaseCalls ownLeases() {
-        return ownLeases;
+    public LeaseCalls localLeases() {
+        return localLeases;
     }
 
     public HashEndpoint hashEndpoint() {

@@ -1,7 +1,7 @@
 package dev.plinth.server.config;
 
-import dev.plinth.server.fair.Limit;
-import dev.plinth.server.fair.LimitSyntax;
+import dev.plinth.server.fair.RateLimit;
+import dev.plinth.server.fair.RateLimitSyntax;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
@@ -39,7 +39,7 @@ public record ClientPortConfig(
         boolean asksForAutoTls,
         @Nullable Path auditLog,
         boolean isFair,
-        List<Limit> limits) {
+        List<RateLimit> limits) {
     static ClientPortConfig of(FlagValues flags, ServerConfig.LogConfig log)
             throws ConfigException {
         return new ClientPortConfig(
@@ -60,9 +60,9 @@ public record ClientPortConfig(
                 limits(flags));
     }
 
-    private static List<Limit> limits(FlagValues flags) throws ConfigException {
+    private static List<RateLimit> limits(FlagValues flags) throws ConfigException {
         try {
-            return LimitSyntax.parse(flags.text("client-limits"));
+            return RateLimitSyntax.parse(flags.text("client-limits"));
         } catch (IllegalArgumentException e) {
             throw new ConfigException("--client-limits: " + e.getMessage());
         }

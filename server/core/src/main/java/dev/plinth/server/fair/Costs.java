@@ -2,7 +2,8 @@ package dev.plinth.server.fair;
 
 /**
  * What work costs. The unit is one written byte, which takes a member about 4 ns. Only the ratios
- * matter, because each {@link Window} measures how much of it this machine does in a second.
+ * matter, because each {@link ConcurrencyLimit} measures how much of it this machine does in a
+ * second.
  */
 public final class Costs {
     /** An operation that goes through the log or to another thread, without its bytes. */
@@ -17,8 +18,8 @@ public final class Costs {
     /** A few dozen such writes ahead of a newcomer would delay it for long, and fill the heap. */
     static final long LARGE = 128 << 10;
 
-    /** Short calls are too cheap for a ticket each. A connection takes one for so much of them. */
-    static final long TOLL = 64 << 10;
+    /** Short calls are too cheap for a job each. So much of them shares one. */
+    static final long SHORT_CALL_BATCH = 64 << 10;
 
     static final int NANOS_PER_UNIT = 4;
     private static final int SENT_BYTES_PER_UNIT = 4;

@@ -19,13 +19,13 @@ final class QuickWrites {
     private int slowWrites = SLOW_WRITES_MAX;
     private long endNanos;
 
-    void wrote(Ticket ticket, long now) {
-        if (now - ticket.sinceNanos <= QUICK_NANOS) {
+    void wrote(Job job, long now) {
+        if (now - job.sinceNanos <= QUICK_NANOS) {
             slowWrites = 0;
             endNanos = now + MEMORY_NANOS;
         } else if (now - endNanos >= 0) {
             slowWrites = SLOW_WRITES_MAX;
-        } else if (ticket.cost < Costs.LARGE && slowWrites < SLOW_WRITES_MAX) {
+        } else if (job.cost < Costs.LARGE && slowWrites < SLOW_WRITES_MAX) {
             slowWrites++;
         }
     }

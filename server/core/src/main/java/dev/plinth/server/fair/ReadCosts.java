@@ -6,9 +6,10 @@ import java.util.Arrays;
  * Estimates what a connection's next long read will cost.
  *
  * <p>A read is timed by the clock, so a collection or a busy core makes it look a hundred times as
- * costly. If the estimate followed that, equal connections would seem uneven, and the {@link Guard}
- * would slow them all. So it uses the quickest of the last reads. The time beyond that is a debt,
- * which later reads pay off in small parts, so that costly reads among cheap ones are not free.
+ * costly. If the estimate followed that, equal connections would seem uneven, and the {@link
+ * ContentionDetector} would slow them all. So it uses the quickest of the last reads. The time
+ * beyond that is a debt, which later reads pay off in small parts, so that costly reads among cheap
+ * ones are not free.
  *
  * <p>Any thread. It has no lock, since a lost update does no harm.
  */
@@ -20,7 +21,7 @@ final class ReadCosts {
     private static final long STALL_NANOS_MAX = 50_000_000;
 
     /** Enough to get a flood noticed. Nobody pays for long for what it has used alone. */
-    private static final long UNGUARDED_DEBT_NANOS_MAX = 100_000_000;
+    private static final long UNCONTENDED_DEBT_NANOS_MAX = 100_000_000;
 
     private static final long UNKNOWN_NANOS = Costs.UNKNOWN * Costs.NANOS_PER_UNIT;
 
@@ -38,11 +39,11 @@ final class ReadCosts {
         return Costs.ofRead(usualBytes, quickestNanos + debtNanos / DEBT_PARTS);
     }
 
-    void add(long bytes, long nanos, boolean isGuarding) {
+    void add(long bytes, long nanos, boolean isContended) {
         usualBytes += (bytes - usualBytes) / 4;
         long excess = nanos - quickestNanos;
-        long owed = isGuarding || excess > STALL_NANOS_MAX ? excess : 0;
-        long debtMax = isGuarding ? Long.MAX_VALUE : UNGUARDED_DEBT_NANOS_MAX;
+        long owed = isContended || excess > STALL_NANOS_MAX ? excess : 0;
+        long debtMax = isContended ? Long.MAX_VALUE : UNCONTENDED_DEBT_NANOS_MAX;
         debtNanos = Math.clamp(debtNanos - debtNanos / DEBT_PARTS + owed, 0, debtMax);
         int index = oldest;
         times[index] = nanos;

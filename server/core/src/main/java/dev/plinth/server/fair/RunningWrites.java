@@ -3,34 +3,34 @@ package dev.plinth.server.fair;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The writes that run, in the order of their start. The tickets are the links, so this allocates
+ * The writes that run, in the order of their start. The jobs are the links, so this allocates
  * nothing. Guarded by the scheduler's lock.
  */
 final class RunningWrites {
-    private @Nullable Ticket oldest;
-    private @Nullable Ticket newest;
+    private @Nullable Job oldest;
+    private @Nullable Job newest;
 
-    @Nullable Ticket oldest() {
+    @Nullable Job oldest() {
         return oldest;
     }
 
-    void add(Ticket ticket) {
-        ticket.older = newest;
+    void add(Job job) {
+        job.older = newest;
         if (newest == null) {
-            oldest = ticket;
+            oldest = job;
         } else {
-            newest.newer = ticket;
+            newest.newer = job;
         }
-        newest = ticket;
+        newest = job;
     }
 
-    /** Does nothing if the ticket is not here. */
-    void remove(Ticket ticket) {
-        Ticket older = ticket.older;
-        Ticket newer = ticket.newer;
+    /** Does nothing if the job is not here. */
+    void remove(Job job) {
+        Job older = job.older;
+        Job newer = job.newer;
         if (older != null) {
             older.newer = newer;
-        } else if (ticket.equals(oldest)) {
+        } else if (job.equals(oldest)) {
             oldest = newer;
         } else {
             return;
@@ -40,18 +40,18 @@ final class RunningWrites {
         } else {
             newest = older;
         }
-        ticket.older = null;
-        ticket.newer = null;
+        job.older = null;
+        job.newer = null;
     }
 
-    void removeAllOf(Party keyspace) {
-        for (Ticket ticket = oldest; ticket != null; ) {
-            Ticket next = ticket.newer;
-            Account account = ticket.account;
-            if (account != null && account.party.above(Party.KEYSPACE).equals(keyspace)) {
-                remove(ticket);
+    void removeAllOf(Flow keyspace) {
+        for (Job job = oldest; job != null; ) {
+            Job next = job.newer;
+            FlowState state = job.state;
+            if (state != null && state.flow.above(Flow.KEYSPACE).equals(keyspace)) {
+                remove(job);
             }
-            ticket = next;
+            job = next;
         }
     }
 }

@@ -12,23 +12,24 @@ import java.util.function.DoubleSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Shares the lanes of a process by cost: between keyspaces, then their users, then connections.
+ * Shares the resources of a process by cost: between keyspaces, then their users, then connections.
  *
  * <p>Everything behind the scheduler serves calls in their order of arrival. So it keeps those
- * queues short, with a {@link Window} for each lane, and lets the rest wait here in a fair order
- * ({@link Account}). A party that is within its share of the window starts at once even if the
- * window is full. So neither a flood nor calls that are stuck keep it out.
+ * queues short, with a {@link ConcurrencyLimit} for each resource, and lets the rest wait here in a
+ * fair order ({@link FlowState}). A flow that is within its share of the limit starts at once even
+ * if the limit is full. So neither a flood nor calls that are stuck keep it out.
  *
- * <p>The windows apply only while somebody could suffer ({@link Guard}). Otherwise, everything
- * starts at once, and a busy connection takes tickets only for samples ({@link Party#sample}).
+ * <p>The limits apply only while somebody could suffer ({@link ContentionDetector}). Otherwise,
+ * everything starts at once, and a busy connection makes jobs only of samples ({@link
+ * Flow#sample}).
  *
- * <p>Any thread. No ticket is called with the lock held.
+ * <p>Any thread. No job is called with the lock held.
  */
 public final class Scheduler {
-    /** In each lane. Beyond that, only parties below their share of it may add more. */
+    /** For each resource. Beyond that, only flows below their share of it may add more. */
     static final int WAITING_MAX = 1 << 14;
 
-    static final int SKIPPERS_MAX = 4;
+    static final int EXEMPT_RUNNING_MAX = 4;
 
     /** One write is being copied while the other is synced. */
     private static final int WRITES_MIN = 2;
@@ -38,9 +39,9 @@ public final class Scheduler {
     /** How long a request that has its turn may take to arrive. Later, it needs another turn. */
     private static final long ARRIVAL_NANOS = 500_000_000;
 
-    private static final List<Lane> LANES = List.of(Lane.values());
+    private static final List<Resource> RESOURCES = List.of(Resource.values());
 
-    /** Ends the {@link Pauses}. */
+    /** Ends the pauses of the {@link WriteThrottle}. */
     public interface Alarm {
         /** Runs a short task later. It is called with the lock held, and must not block. */
         void after(long nanos, Runnable task);
@@ -48,17 +49,17 @@ public final class Scheduler {
 
     private final LongSupplier clock;
     private final long patienceNanos;
-    private final Party root;
-    private final Map<Lane, Window> windows = new EnumMap<>(Lane.class);
+    private final Flow root;
+    private final Map<Resource, ConcurrencyLimit> limits = new EnumMap<>(Resource.class);
 
-    private final Guard guard = new Guard();
-    private final Pauses pauses;
+    private final ContentionDetector contention = new ContentionDetector();
+    private final WriteThrottle throttle;
     private final RunningWrites writes = new RunningWrites();
     private final QuickWrites quickWrites = new QuickWrites();
     private long sweptNanos;
 
-    /** The running tickets whose requests have yet to arrive. */
-    private final Set<Ticket> arriving = new LinkedHashSet<>();
+    /** The running jobs whose requests have yet to arrive. */
+    private final Set<Job> arriving = new LinkedHashSet<>();
 
     /**
      * @param clock monotonic nanoseconds
@@ -73,25 +74,27 @@ public final class Scheduler {
             int threads,
             long patienceNanos) {
         this.clock = clock;
-        this.pauses =
-                new Pauses(
+        this.throttle =
+                new WriteThrottle(
                         machineLoad,
                         (keyspace, nanos) -> alarm.after(nanos, () -> resume(keyspace)));
         this.patienceNanos = patienceNanos;
         this.sweptNanos = clock.getAsLong();
-        for (Lane lane : LANES) {
-            int callsMin = lane == Lane.WRITES ? WRITES_MIN : Math.max(2, threads);
-            windows.put(lane, new Window(callsMin, sweptNanos));
+        for (Resource resource : RESOURCES) {
+            int callsMin = resource == Resource.WRITES ? WRITES_MIN : Math.max(2, threads);
+            limits.put(resource, new ConcurrencyLimit(callsMin, sweptNanos));
         }
-        this.root = new Party(this, null, "");
+        this.root = new Flow(this, null, "");
     }
 
-    private Window windowOf(Lane lane) {
-        Window window = Objects.requireNonNull(windows.get(lane));
-        boolean runsSingly = guard.hasPileVictim() && quickWrites.areSeen();
-        window.isStrict =
-                lane == Lane.WRITES && (guard.isShared() || runsSingly) && pauses.isMachineBusy();
-        return window;
+    private ConcurrencyLimit limitOf(Resource resource) {
+        ConcurrencyLimit limit = Objects.requireNonNull(limits.get(resource));
+        boolean runsSingly = contention.hasBacklogVictim() && quickWrites.areSeen();
+        limit.isStrict =
+                resource == Resource.WRITES
+                        && (contention.isShared() || runsSingly)
+                        && throttle.isMachineBusy();
+        return limit;
     }
 
     long nowNanos() {
@@ -103,258 +106,261 @@ public final class Scheduler {
      *
      * @param othersCost the total cost of what other members have written to its log; quick
      */
-    public synchronized Party open(String name, LongSupplier othersCost) {
-        Party keyspace = new Party(this, root, name);
+    public synchronized Flow open(String name, LongSupplier othersCost) {
+        Flow keyspace = new Flow(this, root, name);
         keyspace.log = new SharedLog(othersCost, nowNanos());
         root.children.put(name, keyspace);
         return keyspace;
     }
 
     /**
-     * Removes a keyspace, and drops its waiting tickets. Later ones are refused. Its running ones
-     * no longer count, because the threads that would end them may have stopped.
+     * Removes a keyspace, and drops its waiting jobs. Later ones are refused. Its running ones no
+     * longer count, because the threads that would end them may have stopped.
      */
-    public void close(Party keyspace) {
+    public void close(Flow keyspace) {
         long now = nowNanos();
-        List<Ticket> dropped = new ArrayList<>();
-        List<Ticket> started = new ArrayList<>();
+        List<Job> dropped = new ArrayList<>();
+        List<Job> started = new ArrayList<>();
         synchronized (this) {
-            LANES.forEach(lane -> keyspace.account(lane).collectWaiting(dropped));
+            RESOURCES.forEach(resource -> keyspace.state(resource).collectWaiting(dropped));
             dropped.forEach(this::takeOut);
             writes.removeAllOf(keyspace);
             keyspace.remove();
             root.load -= keyspace.load;
             keyspace.load = 0;
-            for (Lane lane : LANES) {
-                keyspace.account(lane).writeOff();
-                startWaiting(root.account(lane), started, now);
+            for (Resource resource : RESOURCES) {
+                keyspace.state(resource).writeOff();
+                startWaiting(root.state(resource), started, now);
             }
         }
-        dropped.forEach(ticket -> ticket.dropped(/* isLate= */ false));
-        started.forEach(Ticket::started);
+        dropped.forEach(job -> job.dropped(/* isTimeout= */ false));
+        started.forEach(Job::started);
     }
 
-    /** Whether tickets may have to wait. */
-    public boolean isGuarding() {
-        return guard.isOn();
+    /** Whether jobs may have to wait. */
+    public boolean isContended() {
+        return contention.isOn();
     }
 
-    Ticket.Entry enter(Ticket ticket, Party connection, Lane lane, long cost, boolean isVital) {
+    Job.Outcome requestTurn(
+            Job job, Flow connection, Resource resource, long cost, boolean isExempt) {
         long now = nowNanos();
         synchronized (this) {
-            if (ticket.account != null || cost <= 0 || connection.level != Party.CONNECTION) {
-                throw new IllegalArgumentException("a ticket in use, no cost, or no connection");
+            if (job.state != null || cost <= 0 || connection.level != Flow.CONNECTION) {
+                throw new IllegalArgumentException("a job in use, no cost, or no connection");
             }
-            guard.lookForVictim(connection, cost, root.load, now);
-            Account account = connection.account(lane);
-            Account all = root.account(lane);
-            Window window = windowOf(lane);
-            lookForPile(lane, cost, now);
-            boolean skips = isVital && connection.above(Party.USER).skippers < SKIPPERS_MAX;
+            contention.observe(connection, cost, root.load, now);
+            FlowState state = connection.state(resource);
+            FlowState all = root.state(resource);
+            ConcurrencyLimit limit = limitOf(resource);
+            lookForBacklog(resource, cost, now);
+            boolean skipsQueue =
+                    isExempt && connection.above(Flow.USER).exemptRunning < EXEMPT_RUNNING_MAX;
             boolean starts =
-                    skips
-                            || (!guard.isOn() && all.waiting == 0)
-                            || account.letsPass(cost, window)
-                            || account.fitsBesideLargeWrites(cost);
-            if (connection.above(Party.KEYSPACE).isGone() || (!starts && isFull(account, all))) {
-                return Ticket.Entry.REFUSED;
+                    skipsQueue
+                            || (!contention.isOn() && all.waiting == 0)
+                            || state.canStartAtOnce(cost, limit)
+                            || state.fitsBesideLargeWrites(cost);
+            if (connection.above(Flow.KEYSPACE).isGone() || (!starts && isFull(state, all))) {
+                return Job.Outcome.REFUSED;
             }
-            ticket.account = account;
-            ticket.cost = cost;
-            ticket.hasSkipped = skips;
-            addLoad(connection, ticket, 1);
+            job.state = state;
+            job.cost = cost;
+            job.isExempt = skipsQueue;
+            addLoad(connection, job, 1);
             if (starts) {
-                start(ticket, now);
-                return Ticket.Entry.STARTED;
+                start(job, now);
+                return Job.Outcome.STARTED;
             }
-            ticket.sinceNanos = now;
-            account.enqueue(ticket);
-            window.heldBack();
-            return Ticket.Entry.WAITING;
+            job.sinceNanos = now;
+            state.enqueue(job);
+            limit.heldBack();
+            return Job.Outcome.QUEUED;
         }
     }
 
-    private void lookForPile(Lane lane, long cost, long now) {
-        if (lane == Lane.WRITES
+    private void lookForBacklog(Resource resource, long cost, long now) {
+        if (resource == Resource.WRITES
                 && cost >= Costs.LARGE
-                && !root.account(lane).hasRoom(cost, windowOf(lane))) {
-            guard.largeWritesPileUp(now);
+                && !root.state(resource).hasRoom(cost, limitOf(resource))) {
+            contention.largeWritesPileUp(now);
         }
     }
 
-    private static boolean isFull(Account account, Account all) {
-        // A stream has one ticket at most, and its events cannot be refused.
-        return account.lane != Lane.DELIVERIES
+    private static boolean isFull(FlowState state, FlowState all) {
+        // A stream has one job at most, and its events cannot be refused.
+        return state.resource != Resource.DELIVERIES
                 && all.waiting >= WAITING_MAX
-                && account.waiting + 1 > account.share() * WAITING_MAX;
+                && state.waiting + 1 > state.share() * WAITING_MAX;
     }
 
-    private static void addLoad(Party connection, Ticket ticket, int sign) {
-        for (Party party = connection; party != null; party = party.parent) {
-            party.load += sign * ticket.cost;
+    private static void addLoad(Flow connection, Job job, int sign) {
+        for (Flow flow = connection; flow != null; flow = flow.parent) {
+            flow.load += sign * job.cost;
         }
-        if (ticket.hasSkipped) {
-            connection.above(Party.USER).skippers += sign;
+        if (job.isExempt) {
+            connection.above(Flow.USER).exemptRunning += sign;
         }
     }
 
-    /** Hears of a call that takes no ticket. */
-    synchronized void notice(Party connection, long cost, long nowNanos) {
-        guard.lookForVictim(connection, cost, root.load, nowNanos);
+    /** Hears of a call that has no job. */
+    synchronized void notice(Flow connection, long cost, long nowNanos) {
+        contention.observe(connection, cost, root.load, nowNanos);
     }
 
-    private void start(Ticket ticket, long now) {
-        Account account = Objects.requireNonNull(ticket.account);
-        Account all = root.account(account.lane);
-        Window window = windowOf(account.lane);
+    private void start(Job job, long now) {
+        FlowState state = Objects.requireNonNull(job.state);
+        FlowState all = root.state(state.resource);
+        ConcurrencyLimit limit = limitOf(state.resource);
         if (all.waiting > 0) {
-            account.charge(ticket.cost, window);
+            state.charge(job.cost, limit);
         }
-        boolean isLight = all.runningCost < Window.COST_MIN || all.running < window.callsMin;
-        account.run(ticket);
-        if (ticket.isWaiting) {
-            account.dequeue(ticket);
+        boolean isLight =
+                all.runningCost < ConcurrencyLimit.COST_MIN || all.running < limit.callsMin;
+        state.run(job);
+        if (job.isWaiting) {
+            state.dequeue(job);
         }
-        if (ticket.isEarly) {
-            arriving.add(ticket);
-        } else if (account.lane == Lane.WRITES) {
-            writes.add(ticket);
+        if (job.isRequestPending) {
+            arriving.add(job);
+        } else if (state.resource == Resource.WRITES) {
+            writes.add(job);
         }
-        ticket.sinceNanos = now;
-        ticket.lightLoad = isLight ? all.runningCost : 0;
+        job.sinceNanos = now;
+        job.lightLoad = isLight ? all.runningCost : 0;
     }
 
-    boolean goesOnAt(Ticket ticket, long realCost) {
+    boolean tryKeepTurn(Job job, long realCost) {
         long now = nowNanos();
         synchronized (this) {
-            if (ticket.account != null && !ticket.isWaiting && realCost <= 2 * ticket.cost) {
-                endArrival(ticket);
-                ticket.sinceNanos = now;
-                if (ticket.account.lane == Lane.WRITES
-                        && !ticket.account.party.above(Party.KEYSPACE).isGone()) {
-                    writes.remove(ticket);
-                    writes.add(ticket);
+            if (job.state != null && !job.isWaiting && realCost <= 2 * job.cost) {
+                endArrival(job);
+                job.sinceNanos = now;
+                if (job.state.resource == Resource.WRITES
+                        && !job.state.flow.above(Flow.KEYSPACE).isGone()) {
+                    writes.remove(job);
+                    writes.add(job);
                 }
                 return true;
             }
         }
-        leave(ticket, /* isMeasured= */ false);
+        endTurn(job, /* isMeasured= */ false);
         return false;
     }
 
-    private void endArrival(Ticket ticket) {
-        if (ticket.isEarly) {
-            ticket.isEarly = false;
-            arriving.remove(ticket);
+    private void endArrival(Job job) {
+        if (job.isRequestPending) {
+            job.isRequestPending = false;
+            arriving.remove(job);
         }
     }
 
-    void leave(Ticket ticket, boolean isMeasured) {
+    void endTurn(Job job, boolean isMeasured) {
         long now = nowNanos();
-        List<Ticket> started;
+        List<Job> started;
         synchronized (this) {
-            Account account = ticket.account;
-            if (account == null) {
+            FlowState state = job.state;
+            if (state == null) {
                 return;
             }
-            Account all = root.account(account.lane);
-            boolean hasRun = !ticket.isWaiting && !ticket.hasSkipped;
+            FlowState all = root.state(state.resource);
+            boolean hasRun = !job.isWaiting && !job.isExempt;
             // A write that was refused or given up has gone through the log all the same.
-            if (hasRun && !ticket.isEarly && account.lane == Lane.WRITES) {
-                Account keyspace = account.party.above(Party.KEYSPACE).account(Lane.WRITES);
-                pauses.wrote(keyspace, ticket, windowOf(Lane.WRITES), guard, now);
+            if (hasRun && !job.isRequestPending && state.resource == Resource.WRITES) {
+                FlowState keyspace = state.flow.above(Flow.KEYSPACE).state(Resource.WRITES);
+                throttle.wrote(keyspace, job, limitOf(Resource.WRITES), contention, now);
             }
             if (hasRun && isMeasured) {
-                measure(ticket, account, all.waiting > 0, now);
+                measure(job, state, all.waiting > 0, now);
             }
-            takeOut(ticket);
-            guard.review(now);
+            takeOut(job);
+            contention.review(now);
             if (all.waiting == 0) {
                 return;
             }
             started = new ArrayList<>();
-            startWaiting(account, started, now);
+            startWaiting(state, started, now);
             forgetLostWrites(started, now);
         }
-        started.forEach(Ticket::started);
+        started.forEach(Job::started);
     }
 
     /**
      * A write that was sent to a leader that has died runs until its timeout. It must not block
-     * writes that the new leader could accept. On a disk that is this slow, the window only widens.
+     * writes that the new leader could accept. On a disk that is this slow, the limit only rises.
      */
-    private void forgetLostWrites(List<Ticket> started, long now) {
-        long limit = windowOf(Lane.WRITES).lostNanos();
-        for (Ticket oldest = writes.oldest();
+    private void forgetLostWrites(List<Job> started, long now) {
+        long lostNanos = limitOf(Resource.WRITES).lostNanos();
+        for (Job oldest = writes.oldest();
                 oldest != null
-                        && now - oldest.sinceNanos >= limit
-                        && root.account(Lane.WRITES).waiting > 0;
+                        && now - oldest.sinceNanos >= lostNanos
+                        && root.state(Resource.WRITES).waiting > 0;
                 oldest = writes.oldest()) {
-            Account account = Objects.requireNonNull(oldest.account);
+            FlowState state = Objects.requireNonNull(oldest.state);
             takeOut(oldest);
-            startWaiting(account, started, now);
+            startWaiting(state, started, now);
         }
     }
 
-    private void measure(Ticket ticket, Account account, boolean hasWaiters, long now) {
-        Window window = windowOf(account.lane);
-        if (account.lane == Lane.WRITES) {
-            SharedLog log = Objects.requireNonNull(account.party.above(Party.KEYSPACE).log);
-            window.othersWrote(log.wrote(ticket.cost));
-            window.wrote(ticket, root.account(Lane.WRITES).running == 1, now);
-            quickWrites.wrote(ticket, now);
+    private void measure(Job job, FlowState state, boolean hasWaiters, long now) {
+        ConcurrencyLimit limit = limitOf(state.resource);
+        if (state.resource == Resource.WRITES) {
+            SharedLog log = Objects.requireNonNull(state.flow.above(Flow.KEYSPACE).log);
+            limit.othersWrote(log.wrote(job.cost));
+            limit.wrote(job, root.state(Resource.WRITES).running == 1, now);
+            quickWrites.wrote(job, now);
             if (log.crowdsOthers(now)) {
-                guard.crowdsOthers(now);
+                contention.crowdsOthers(now);
             }
         }
-        window.done(ticket, hasWaiters, now);
+        limit.done(job, hasWaiters, now);
     }
 
-    private void resume(Account keyspace) {
+    private void resume(FlowState keyspace) {
         long now = nowNanos();
-        List<Ticket> started = new ArrayList<>();
+        List<Job> started = new ArrayList<>();
         synchronized (this) {
-            if (pauses.ends(keyspace, now)) {
+            if (throttle.ends(keyspace, now)) {
                 startWaiting(keyspace, started, now);
             }
-            if (started.size() > 1 && keyspace.runningCost > 2 * Window.COST_MIN) {
+            if (started.size() > 1 && keyspace.runningCost > 2 * ConcurrencyLimit.COST_MIN) {
                 // The first ones share a sync with the rest, so they would raise the base.
-                started.forEach(ticket -> ticket.lightLoad = 0);
+                started.forEach(job -> job.lightLoad = 0);
             }
         }
-        started.forEach(Ticket::started);
+        started.forEach(Job::started);
     }
 
-    private void takeOut(Ticket ticket) {
-        Account account = Objects.requireNonNull(ticket.account);
-        endArrival(ticket);
-        writes.remove(ticket);
-        if (!account.party.above(Party.KEYSPACE).isGone()) {
-            if (ticket.isWaiting) {
-                account.dequeue(ticket);
+    private void takeOut(Job job) {
+        FlowState state = Objects.requireNonNull(job.state);
+        endArrival(job);
+        writes.remove(job);
+        if (!state.flow.above(Flow.KEYSPACE).isGone()) {
+            if (job.isWaiting) {
+                state.dequeue(job);
             } else {
-                account.finish(ticket);
+                state.finish(job);
             }
-            addLoad(account.party, ticket, -1);
+            addLoad(state.flow, job, -1);
         }
-        ticket.account = null;
+        job.state = null;
     }
 
     /**
-     * Fills the room of a party and of those above it. Afterwards, a keyspace that waits also has a
-     * running ticket or a pause, whose end comes here again.
+     * Fills the room of a flow and of those above it. Afterwards, a keyspace that waits also has a
+     * running job or a pause, whose end comes here again.
      */
-    private void startWaiting(Account account, List<Ticket> started, long now) {
-        if (account.parent != null) {
-            startWaiting(account.parent, started, now);
+    private void startWaiting(FlowState state, List<Job> started, long now) {
+        if (state.parent != null) {
+            startWaiting(state.parent, started, now);
         }
-        Window window = windowOf(account.lane);
-        while (account.waiting > 0) {
-            Ticket next = account.next();
-            lookForPile(account.lane, next.cost, now);
-            Party keyspace = Objects.requireNonNull(next.account).party.above(Party.KEYSPACE);
-            if (keyspace.account(account.lane).isPausing
-                    || (guard.isOn() && !account.hasRoom(next.cost, window))) {
+        ConcurrencyLimit limit = limitOf(state.resource);
+        while (state.waiting > 0) {
+            Job next = state.next();
+            lookForBacklog(state.resource, next.cost, now);
+            Flow keyspace = Objects.requireNonNull(next.state).flow.above(Flow.KEYSPACE);
+            if (keyspace.state(state.resource).isPausing
+                    || (contention.isOn() && !state.hasRoom(next.cost, limit))) {
                 return;
             }
             start(next, now);
@@ -364,57 +370,60 @@ public final class Scheduler {
 
     /** Call this once a second, so that no write waits for ever. */
     public void secondPassed() {
-        double load = pauses.readLoad();
+        double load = throttle.readLoad();
         long now = nowNanos();
-        List<Ticket> late = new ArrayList<>();
-        List<Ticket> started = new ArrayList<>();
+        List<Job> late = new ArrayList<>();
+        List<Job> started = new ArrayList<>();
         synchronized (this) {
-            for (Ticket ticket : List.copyOf(arriving)) {
-                if (now - ticket.sinceNanos >= ARRIVAL_NANOS) {
-                    Account account = Objects.requireNonNull(ticket.account);
-                    takeOut(ticket);
-                    startWaiting(account, started, now);
+            for (Job job : List.copyOf(arriving)) {
+                if (now - job.sinceNanos >= ARRIVAL_NANOS) {
+                    FlowState state = Objects.requireNonNull(job.state);
+                    takeOut(job);
+                    startWaiting(state, started, now);
                 }
             }
-            root.account(Lane.WRITES).collectWaiting(late);
+            root.state(Resource.WRITES).collectWaiting(late);
             if (!late.isEmpty()) {
                 // A log without a quorum finishes nothing. All other work ends soon.
-                windowOf(Lane.WRITES).widenIfStuck(now);
+                limitOf(Resource.WRITES).raiseIfStuck(now);
             }
-            late.removeIf(ticket -> now - ticket.sinceNanos < patienceNanos);
+            late.removeIf(job -> now - job.sinceNanos < patienceNanos);
             late.forEach(this::takeOut);
             forgetLostWrites(started, now);
-            guard.review(now);
-            pauses.secondPassed(load, readLogs());
-            for (Lane lane : LANES) {
-                startWaiting(root.account(lane), started, now);
+            contention.review(now);
+            throttle.secondPassed(load, readLogs());
+            for (Resource resource : RESOURCES) {
+                startWaiting(root.state(resource), started, now);
             }
             if (now - sweptNanos >= IDLE_NANOS) {
                 sweptNanos = now;
                 root.children.values().forEach(keyspace -> forgetIdle(keyspace, now));
             }
         }
-        late.forEach(ticket -> ticket.dropped(/* isLate= */ true));
-        started.forEach(Ticket::started);
+        late.forEach(job -> job.dropped(/* isTimeout= */ true));
+        started.forEach(Job::started);
     }
 
-    /** Tells the guard where other members have written since the last call. Returns the cost. */
+    /**
+     * Tells the contention detector where other members have written since the last call. Returns
+     * the cost.
+     */
     private long readLogs() {
-        List<Party> used = new ArrayList<>();
+        List<Flow> used = new ArrayList<>();
         long total = 0;
-        for (Party keyspace : root.children.values()) {
+        for (Flow keyspace : root.children.values()) {
             long cost = Objects.requireNonNull(keyspace.log).takeOthersCost();
             total += cost;
             if (cost != 0) {
                 used.add(keyspace);
             }
         }
-        guard.usedElsewhere(used);
+        contention.usedElsewhere(used);
         return total;
     }
 
-    private static void forgetIdle(Party parent, long now) {
-        for (Party child : parent.children.values()) {
+    private static void forgetIdle(Flow parent, long now) {
+        for (Flow child : parent.children.values()) {
             if (child.load == 0 && now - child.lastNanos >= IDLE_NANOS) {
                 child.remove();
             } else {
@@ -423,13 +432,13 @@ public final class Scheduler {
         }
     }
 
-    /** How many tickets wait, by the names of their keyspace and their user. */
+    /** How many jobs wait, by the names of their keyspace and their user. */
     public synchronized Map<List<String>, Integer> waiting() {
         Map<List<String>, Integer> counts = new HashMap<>();
-        for (Lane lane : LANES) {
-            for (Account keyspace : root.account(lane).waitingBelow()) {
-                for (Account user : keyspace.waitingBelow()) {
-                    List<String> names = List.of(keyspace.party.name(), user.party.name());
+        for (Resource resource : RESOURCES) {
+            for (FlowState keyspace : root.state(resource).waitingBelow()) {
+                for (FlowState user : keyspace.waitingBelow()) {
+                    List<String> names = List.of(keyspace.flow.name(), user.flow.name());
                     counts.merge(names, user.waiting, Integer::sum);
                 }
             }
@@ -437,7 +446,7 @@ public final class Scheduler {
         return counts;
     }
 
-    /** The cost of all tickets that run or wait. */
+    /** The cost of all jobs that run or wait. */
     public synchronized long load() {
         return root.load;
     }

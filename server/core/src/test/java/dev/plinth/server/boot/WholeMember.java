@@ -20,7 +20,7 @@ import dev.plinth.server.boot.engine.PromotionMetrics;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.boot.formation.NewCluster;
-import dev.plinth.server.clients.api.OwnLeases;
+import dev.plinth.server.clients.api.LocalLeases;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.config.ConfigException;
@@ -388,8 +388,8 @@ public final class WholeMember {
         }
         // Far more often than in a server, so that it meets snapshots that are being installed.
         timers.every(250 * MILLI, () -> removeOvertaken(core.received(), engine));
-        OwnLeases leases =
-                new OwnLeases(
+        LocalLeases leases =
+                new LocalLeases(
                         member, engine.lessor(), REQUEST_BYTES_MAX, around.background(), clock);
         ClusterOperations cluster =
                 new ClusterOperations(

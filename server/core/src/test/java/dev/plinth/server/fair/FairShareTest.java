@@ -17,13 +17,13 @@ final class FairShareTest {
     private static final long MEASURED = 3 * SECOND;
 
     private final SimulatedMember member = new SimulatedMember(Long.getLong("plinth.fair.seed", 1));
-    private final Party main = member.scheduler.open("main", () -> 0);
+    private final Flow main = member.scheduler.open("main", () -> 0);
 
-    private Load polite(Party keyspace) {
+    private Load polite(Flow keyspace) {
         return member.new Load(SMALL, 20 * MILLI).on(keyspace.connection("", "polite"), 1);
     }
 
-    private Load hog(Party keyspace, String user, long cost, int connections, int callers) {
+    private Load hog(Flow keyspace, String user, long cost, int connections, int callers) {
         Load load = member.new Load(cost, 0);
         for (int i = 0; i < connections; i++) {
             var _ = load.on(keyspace.connection(user, new Object()), callers);
@@ -45,7 +45,7 @@ final class FairShareTest {
         Load hog = hog(main, "", 4 * SMALL, connections, callers);
         measure(2 * SECOND, hog);
         assertThat(hog.held).isZero();
-        assertThat(member.scheduler.isGuarding()).isFalse();
+        assertThat(member.scheduler.isContended()).isFalse();
     }
 
     @ParameterizedTest
@@ -130,25 +130,25 @@ final class FairShareTest {
     }
 
     @Test
-    void aWindowThatOnlyBurstsFillDoesNotGrow() {
-        Window window = new Window(2, 0);
-        long first = window.cost();
-        Ticket ticket = new IdleTicket();
-        ticket.cost = first / 2;
+    void aLimitThatOnlyBurstsFillDoesNotGrow() {
+        ConcurrencyLimit limit = new ConcurrencyLimit(2, 0);
+        long first = limit.cost();
+        Job job = new IdleJob();
+        job.cost = first / 2;
         for (long now = 20 * MILLI; now < SECOND; now += 20 * MILLI) {
-            window.heldBack();
-            ticket.sinceNanos = now - MILLI;
-            window.done(ticket, /* hasWaiters= */ false, now);
+            limit.heldBack();
+            job.sinceNanos = now - MILLI;
+            limit.done(job, /* hasWaiters= */ false, now);
         }
-        assertThat(window.cost()).isEqualTo(first);
+        assertThat(limit.cost()).isEqualTo(first);
     }
 
-    private static final class IdleTicket extends Ticket {
+    private static final class IdleJob extends Job {
         @Override
         protected void started() {}
 
         @Override
-        protected void dropped(boolean isLate) {}
+        protected void dropped(boolean isTimeout) {}
     }
 
     @Test
@@ -232,7 +232,7 @@ final class FairShareTest {
     @CsvSource({"0.2, 0.4, 0.6", "1, 0.2, 0.35"})
     void keyspacesGetTheSameWhateverTheirUsers(double machineLoad, double least, double most) {
         member.machineLoad = machineLoad;
-        Party crowded = member.scheduler.open("crowded", () -> 0);
+        Flow crowded = member.scheduler.open("crowded", () -> 0);
         Load crowd = member.new Load(LARGE, 0);
         for (int user = 0; user < 100; user++) {
             var _ = crowd.on(crowded.connection("user" + user, 0), 1);
@@ -257,7 +257,7 @@ final class FairShareTest {
     }
 
     @Test
-    void writesThatStartTogetherAfterAPauseDoNotWidenTheWindow() {
+    void writesThatStartTogetherAfterAPauseDoNotRaiseTheLimit() {
         member.syncsGroups = true;
         member.nanosPerCost = 20;
         var _ = hog(member.scheduler.open("hog", () -> 0), "", SMALL, 1, 500);
@@ -280,7 +280,7 @@ final class FairShareTest {
     }
 
     @Test
-    void windowDoesNotGrowDuringLongPauses() {
+    void limitDoesNotGrowDuringLongPauses() {
         member.nanosPerCost = 20;
         long start = member.scheduler.nowNanos();
         var _ =
@@ -356,7 +356,7 @@ final class FairShareTest {
 
     @Test
     void politeClientOfTheFloodingKeyspaceDoesNotWaitForItsPauses() {
-        Party flooded = member.scheduler.open("flooded", () -> 0);
+        Flow flooded = member.scheduler.open("flooded", () -> 0);
         var _ = hog(flooded, "hog", LARGE, 1, 64);
         var _ = polite(main);
         Load polite = polite(flooded);
@@ -422,7 +422,7 @@ final class FairShareTest {
         others.memberCost = there;
         member.run(SECOND);
         long[] here = {0};
-        Party keyspace = member.otherMember(here);
+        Flow keyspace = member.otherMember(here);
         Load own = hog(keyspace, "", 4 * SMALL, 1, 200);
         own.memberCost = here;
         polite(keyspace).memberCost = here;
@@ -434,7 +434,7 @@ final class FairShareTest {
     void floodThatNobodyHoldsBackLeavesAMemberAPart() {
         long floodNanos = member.scheduler.nowNanos() + SECOND / 10;
         int nanosPerCost = 20;
-        Party keyspace =
+        Flow keyspace =
                 member.scheduler.open(
                         "main",
                         () -> Math.max(0, member.scheduler.nowNanos() - floodNanos) / nanosPerCost);
@@ -451,7 +451,7 @@ final class FairShareTest {
         Load[] polite = new Load[3];
         for (int i = 0; i < polite.length; i++) {
             long[] own = {0};
-            Party keyspace = member.otherMember(own);
+            Flow keyspace = member.otherMember(own);
             hog(keyspace, "", 8 * SMALL, 1, 200).memberCost = own;
             polite[i] = polite(keyspace);
             polite[i].memberCost = own;

@@ -13,7 +13,7 @@ final class ReadCostsTest {
 
     private void read(int times, long bytes, long nanos) {
         for (int i = 0; i < times; i++) {
-            costs.add(bytes, nanos, /* isGuarding= */ false);
+            costs.add(bytes, nanos, /* isContended= */ false);
         }
     }
 
@@ -54,7 +54,7 @@ final class ReadCostsTest {
             long nanos = i % 5 == 0 ? 20 * MILLI : QUICK;
             paid += costs.next();
             used += Costs.ofRead(0, nanos);
-            costs.add(0, nanos, /* isGuarding= */ true);
+            costs.add(0, nanos, /* isContended= */ true);
         }
         assertThat(paid).isCloseTo(used, withinPercentage(5));
     }

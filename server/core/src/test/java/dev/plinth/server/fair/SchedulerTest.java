@@ -2,7 +2,7 @@ package dev.plinth.server.fair;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.fair.Ticket.Entry;
+import dev.plinth.server.fair.Job.Outcome;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -19,9 +19,9 @@ final class SchedulerTest {
     private final List<Runnable> alarms = new ArrayList<>();
     private final Scheduler scheduler =
             new Scheduler(() -> now, (_, task) -> alarms.add(task), () -> 1, 2, 7 * SECOND);
-    private final Party main = scheduler.open("main", () -> 0);
-    private final Party hog = main.connection("hog", 1);
-    private final Party other = main.connection("other", 1);
+    private final Flow main = scheduler.open("main", () -> 0);
+    private final Flow hog = main.connection("hog", 1);
+    private final Flow other = main.connection("other", 1);
 
     private enum State {
         RUNS,
@@ -31,21 +31,21 @@ final class SchedulerTest {
         CLOSED
     }
 
-    private static final class Work extends Ticket {
-        final Party party;
-        final Lane lane;
+    private static final class Work extends Job {
+        final Flow flow;
+        final Resource resource;
         final long size;
         State state;
 
-        Work(Party party, Lane lane, long size, boolean isVital) {
-            this.party = party;
-            this.lane = lane;
+        Work(Flow flow, Resource resource, long size, boolean isExempt) {
+            this.flow = flow;
+            this.resource = resource;
             this.size = size;
-            Entry entry = enter(party, lane, size, isVital);
+            Outcome entry = requestTurn(flow, resource, size, isExempt);
             state =
                     switch (entry) {
                         case STARTED -> State.RUNS;
-                        case WAITING -> State.WAITS;
+                        case QUEUED -> State.WAITS;
                         case REFUSED -> State.REFUSED;
                     };
         }
@@ -57,17 +57,17 @@ final class SchedulerTest {
         }
 
         @Override
-        protected void dropped(boolean isLate) {
+        protected void dropped(boolean isTimeout) {
             assertThat(state).isEqualTo(State.WAITS);
-            state = isLate ? State.LATE : State.CLOSED;
+            state = isTimeout ? State.LATE : State.CLOSED;
         }
     }
 
-    private static Work write(Party party, long size) {
-        return new Work(party, Lane.WRITES, size, false);
+    private static Work write(Flow flow, long size) {
+        return new Work(flow, Resource.WRITES, size, false);
     }
 
-    /** Fills the window, and has another user suffer from that. */
+    /** Fills the limit, and has another user suffer from that. */
     private void flood() {
         for (int i = 0; i < 1600; i++) {
             assertThat(write(hog, HUGE / 16).state).isEqualTo(State.RUNS);
@@ -82,7 +82,7 @@ final class SchedulerTest {
             var _ = write(hog, first.size);
         }
         assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 62);
-        first.leave(true);
+        first.endTurn(true);
         assertThat(scheduler.waiting()).containsEntry(List.of("main", "hog"), 61);
         now += 2 * SECOND;
         scheduler.secondPassed();
@@ -118,27 +118,27 @@ final class SchedulerTest {
     @Test
     void smallWriteOvertakesOnceTheLargeOneBeforeItIsCancelled() {
         Work running = largeWritesOfManyConnections();
-        Party mixed = main.connection("hog", "mixed");
+        Flow mixed = main.connection("hog", "mixed");
         Work large = write(mixed, running.size);
         Work small = write(mixed, 16_000);
-        large.leave(false);
+        large.endTurn(false);
         assertThat(small.state).isEqualTo(State.WAITS);
-        running.leave(true);
+        running.endTurn(true);
         assertThat(small.state).isEqualTo(State.RUNS);
     }
 
     @Test
     void connectionThatBeginsAMomentAfterItsEqualIsNoVictim() {
-        Party twin = main.connection("hog", 2);
+        Flow twin = main.connection("hog", 2);
         now += 10 * SECOND;
-        for (Party connection : List.of(hog, twin)) {
+        for (Flow connection : List.of(hog, twin)) {
             for (int i = 0; i < 100; i++) {
                 var _ = write(connection, Costs.CALL);
             }
         }
-        assertThat(scheduler.isGuarding()).isFalse();
+        assertThat(scheduler.isContended()).isFalse();
         var _ = write(main.connection("hog", 3), Costs.CALL);
-        assertThat(scheduler.isGuarding()).isTrue();
+        assertThat(scheduler.isContended()).isTrue();
     }
 
     @Test
@@ -158,7 +158,7 @@ final class SchedulerTest {
 
     @Test
     void eachOfHundredsOfKeyspacesRunsABatchOfSmallWrites() {
-        List<Party> tenants = new ArrayList<>();
+        List<Flow> tenants = new ArrayList<>();
         for (int i = 0; i < 500; i++) {
             tenants.add(scheduler.open("tenant" + i, () -> 0).connection("", 0));
             assertThat(write(tenants.getLast(), Costs.CALL).state).isEqualTo(State.RUNS);
@@ -171,13 +171,13 @@ final class SchedulerTest {
     }
 
     @Test
-    void onlyAFewVitalCallsSkipTheQueue() {
+    void onlyAFewExemptCallsSkipTheQueue() {
         flood();
         assertThat(write(hog, 1).state).isEqualTo(State.WAITS);
-        for (int i = 0; i < Scheduler.SKIPPERS_MAX; i++) {
-            assertThat(new Work(hog, Lane.WRITES, 1, true).state).isEqualTo(State.RUNS);
+        for (int i = 0; i < Scheduler.EXEMPT_RUNNING_MAX; i++) {
+            assertThat(new Work(hog, Resource.WRITES, 1, true).state).isEqualTo(State.RUNS);
         }
-        assertThat(new Work(hog, Lane.WRITES, 1, true).state).isEqualTo(State.WAITS);
+        assertThat(new Work(hog, Resource.WRITES, 1, true).state).isEqualTo(State.WAITS);
     }
 
     @Test
@@ -212,7 +212,7 @@ final class SchedulerTest {
     }
 
     @Test
-    void closingAKeyspaceDropsItsTickets() {
+    void closingAKeyspaceDropsItsJobs() {
         flood();
         Work waiting = write(hog, 1);
         scheduler.close(main);
@@ -223,24 +223,24 @@ final class SchedulerTest {
     @Test
     void clientThatOnlyGetsSingleKeysIsProtectedToo() {
         var _ = write(hog, HUGE);
-        assertThat(other.toll(Costs.SHORT_CALL)).isZero();
-        assertThat(scheduler.isGuarding()).isTrue();
+        assertThat(other.addShortCall(Costs.SHORT_CALL)).isZero();
+        assertThat(scheduler.isContended()).isTrue();
     }
 
     @Test
     void keyspaceWhoseClientsUseOtherMembersIsProtectedToo() {
         long[] written = {0};
-        Party tenant = scheduler.open("tenant", () -> written[0]).connection("", 1);
+        Flow tenant = scheduler.open("tenant", () -> written[0]).connection("", 1);
         written[0] += Costs.CALL;
         scheduler.secondPassed();
-        write(tenant, 1).leave(true);
-        assertThat(scheduler.isGuarding()).isFalse();
-        write(hog, 1).leave(true);
-        assertThat(scheduler.isGuarding()).isTrue();
+        write(tenant, 1).endTurn(true);
+        assertThat(scheduler.isContended()).isFalse();
+        write(hog, 1).endTurn(true);
+        assertThat(scheduler.isContended()).isTrue();
         now += 2 * SECOND;
         scheduler.secondPassed();
-        write(hog, 1).leave(true);
-        assertThat(scheduler.isGuarding()).isFalse();
+        write(hog, 1).endTurn(true);
+        assertThat(scheduler.isContended()).isFalse();
     }
 
     @Test
@@ -256,9 +256,9 @@ final class SchedulerTest {
     /** Calls come, finish, are cancelled and time out, and keyspaces are replaced. */
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4})
-    void noTicketIsLostOrLeftWaitingForNothing(long seed) {
+    void noJobIsLostOrLeftWaitingForNothing(long seed) {
         Random random = new Random(seed);
-        Party[] keyspaces = {main, scheduler.open("1", () -> 0), scheduler.open("2", () -> 0)};
+        Flow[] keyspaces = {main, scheduler.open("1", () -> 0), scheduler.open("2", () -> 0)};
         List<Work> open = new ArrayList<>();
         int waits = 0;
         for (int step = 0; step < 3000; step++) {
@@ -273,45 +273,44 @@ final class SchedulerTest {
             } else if (choice > 180 && !alarms.isEmpty()) {
                 alarms.removeFirst().run();
             } else if (open.size() < 10 || (choice < 110 && open.size() < 60)) {
-                Party party =
-                        keyspaces[which].connection("u" + random.nextInt(3), random.nextInt(3));
-                Lane lane = random.nextBoolean() ? Lane.WRITES : Lane.READS;
-                open.add(new Work(party, lane, 1L << random.nextInt(10, 28), choice < 10));
+                Flow flow = keyspaces[which].connection("u" + random.nextInt(3), random.nextInt(3));
+                Resource resource = random.nextBoolean() ? Resource.WRITES : Resource.READS;
+                open.add(new Work(flow, resource, 1L << random.nextInt(10, 28), choice < 10));
                 waits += open.getLast().state == State.WAITS ? 1 : 0;
             } else {
-                open.remove(random.nextInt(open.size())).leave(random.nextBoolean());
+                open.remove(random.nextInt(open.size())).endTurn(random.nextBoolean());
             }
             open.removeIf(work -> work.state != State.RUNS && work.state != State.WAITS);
             open.removeIf(this::countsAsLost);
             assertThat(scheduler.load())
                     .isEqualTo(
                             open.stream()
-                                    .filter(work -> !work.party.above(Party.KEYSPACE).isGone())
+                                    .filter(work -> !work.flow.above(Flow.KEYSPACE).isGone())
                                     .mapToLong(work -> work.size)
                                     .sum());
             assertThat(open).allMatch(work -> work.state == State.RUNS || willBeWoken(work, open));
         }
         assertThat(waits).isGreaterThan(100);
-        open.forEach(work -> work.leave(false));
+        open.forEach(work -> work.endTurn(false));
         assertThat(scheduler.load()).isZero();
         assertThat(scheduler.waiting()).isEmpty();
     }
 
     private boolean countsAsLost(Work work) {
-        return work.account == null
-                && work.lane == Lane.WRITES
+        return work.state == null
+                && work.resource == Resource.WRITES
                 && now - work.sinceNanos >= SECOND / 2;
     }
 
     private boolean willBeWoken(Work waiting, List<Work> all) {
-        Party keyspace = waiting.party.above(Party.KEYSPACE);
-        if (keyspace.account(waiting.lane).isPausing) {
+        Flow keyspace = waiting.flow.above(Flow.KEYSPACE);
+        if (keyspace.state(waiting.resource).isPausing) {
             return !alarms.isEmpty();
         }
         return all.stream()
                 .anyMatch(work ->
                         work.state == State.RUNS
-                                && work.lane == waiting.lane
-                                && work.party.above(Party.KEYSPACE).equals(keyspace));
+                                && work.resource == waiting.resource
+                                && work.flow.above(Flow.KEYSPACE).equals(keyspace));
     }
 }

@@ -57,7 +57,7 @@ final class SimulatedMember {
     }
 
     /** One more member that writes to the same log. Returns its only keyspace. */
-    Party otherMember(long[] ownCost) {
+    Flow otherMember(long[] ownCost) {
         return newScheduler().open("main", () -> allCost - ownCost[0]);
     }
 
@@ -95,12 +95,12 @@ final class SimulatedMember {
             this.pauseNanos = pauseNanos;
         }
 
-        Load on(Party connection, int callers) {
+        Load on(Flow connection, int callers) {
             return onEach(() -> connection, callers);
         }
 
         /** Asks for a connection before each call. */
-        Load onEach(Supplier<Party> connections, int callers) {
+        Load onEach(Supplier<Flow> connections, int callers) {
             for (int i = 0; i < callers; i++) {
                 at(now + random.nextLong(MILLI), new Caller(connections)::call);
             }
@@ -122,11 +122,11 @@ final class SimulatedMember {
             return (double) doneCost * nanosPerCost / nanos;
         }
 
-        private final class Caller extends Ticket {
-            private final Supplier<Party> connections;
+        private final class Caller extends Job {
+            private final Supplier<Flow> connections;
             private long calledNanos;
 
-            Caller(Supplier<Party> connections) {
+            Caller(Supplier<Flow> connections) {
                 this.connections = connections;
             }
 
@@ -135,9 +135,11 @@ final class SimulatedMember {
                     return;
                 }
                 calledNanos = now;
-                Party connection = connections.get();
+                Flow connection = connections.get();
                 long due = connection.sample(Load.this.cost);
-                if (due == 0 || enter(connection, Lane.WRITES, due, false) == Entry.STARTED) {
+                if (due == 0
+                        || requestTurn(connection, Resource.WRITES, due, false)
+                                == Outcome.STARTED) {
                     started();
                 } else {
                     held++;
@@ -165,12 +167,12 @@ final class SimulatedMember {
                 doneCost += Load.this.cost;
                 allCost += Load.this.cost;
                 memberCost[0] += Load.this.cost;
-                leave(!isRefused);
+                endTurn(!isRefused);
                 at(now + pauseNanos + random.nextLong(pauseNanos / 10 + 50_000), this::call);
             }
 
             @Override
-            protected void dropped(boolean isLate) {
+            protected void dropped(boolean isTimeout) {
                 at(now + MILLI, this::call);
             }
         }

@@ -96,7 +96,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                 engines,
                                 new SecureRandom(),
                                 List.of(new InsightProvider()),
-                                member.services().share().fairness(),
+                                member.services().scheduler().fairness(),
                                 member::forKeyspace),
                         threads::close);
         main.membership().onChange(replicas::mainChanged);

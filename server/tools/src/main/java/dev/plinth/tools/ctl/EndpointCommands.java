@@ -12,8 +12,8 @@ import dev.plinth.cli.Command;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
-import dev.plinth.server.clients.call.ColdMark;
 import dev.plinth.server.clients.call.Obstacle;
+import dev.plinth.server.clients.call.WarmUpStatus;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
@@ -140,7 +140,7 @@ record EndpointCommands(CtlContext context) {
             StatusResponse status =
                     needsWarmth ? note.read(status(client, deadline)) : note.ask(client, deadline);
             String errors = alarms.isEmpty() ? shortages(status) : alarms;
-            if (errors.isEmpty() && needsWarmth && ColdMark.isIn(status)) {
+            if (errors.isEmpty() && needsWarmth && WarmUpStatus.isIn(status)) {
                 errors = "the member is still warming up";
             }
             return new EndpointHealth(endpoint, errors.isEmpty(), took, errors);

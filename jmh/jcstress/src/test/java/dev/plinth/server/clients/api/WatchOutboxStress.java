@@ -2,7 +2,7 @@ package dev.plinth.server.clients.api;
 
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.fair.DeliveryTurn;
+import dev.plinth.server.clients.fair.DeliveryJob;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.walio.io.SystemClock;
 import org.openjdk.jcstress.annotations.Actor;
@@ -32,7 +32,7 @@ public class WatchOutboxStress {
                     null,
                     1 << 20,
                     Runnable::run,
-                    new DeliveryTurn(Runnable::run, null),
+                    new DeliveryJob(Runnable::run, null),
                     MemoryBudget.unbounded(),
                     /* isTenant= */ false,
                     null,

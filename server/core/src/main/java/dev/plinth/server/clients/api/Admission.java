@@ -13,13 +13,13 @@ import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.context.ServiceLimits;
-import dev.plinth.server.clients.encoding.UsualWrite;
-import dev.plinth.server.clients.fair.KeyspaceShare;
+import dev.plinth.server.clients.encoding.FastPathWrite;
+import dev.plinth.server.clients.fair.CallScheduler;
 import dev.plinth.server.clients.fair.RequestKeys;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
-import dev.plinth.server.fair.Lane;
-import dev.plinth.server.fair.Party;
+import dev.plinth.server.fair.Flow;
+import dev.plinth.server.fair.Resource;
 import dev.plinth.server.replication.member.Barrier;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.BackendQuota;
@@ -75,7 +75,7 @@ final class Admission {
         RESPONSE_MEMORY,
         /** The user is known. */
         USER,
-        /** Old members would execute a transaction in the same way; see {@link RangeGate}. */
+        /** Old members would execute a transaction in the same way; see {@link OldMemberCheck}. */
         OLD_MEMBERS,
         /** A write fits into the quotas of its key prefixes. */
         QUOTAS
@@ -113,11 +113,11 @@ final class Admission {
     private final Callers callers;
     private final RequestRights rights;
     private final ResponseSizes sizes;
-    private final RangeGate rangeGate;
+    private final OldMemberCheck oldMembers;
     private final NamespaceCheck namespaces;
     private final Proposer proposer;
     private final KvService reads;
-    private final KeyspaceShare share;
+    private final CallScheduler scheduler;
 
     /** One permit for each write that may return a pair of unknown size. */
     private final Semaphore unestimated;
@@ -143,11 +143,11 @@ final class Admission {
         this.validator = new RequestValidator(txnOperationsMax);
         this.callers = callers;
         this.rights = new RequestRights(auth, store.lessor());
-        this.rangeGate = new RangeGate(context.state(), rights, reads.executor());
+        this.oldMembers = new OldMemberCheck(context.state(), rights, reads.executor());
         this.namespaces = new NamespaceCheck(store.quotas());
         this.proposer = proposer;
         this.reads = reads;
-        this.share = context.share();
+        this.scheduler = context.scheduler();
         // Values may be older than a limit that was lowered.
         this.pairBytes =
                 Math.max(
@@ -211,63 +211,63 @@ final class Admission {
 
     /** During a flood, a long request waits for its turn before it takes memory. */
     boolean mayArrive(KvCall call, int bytes) {
-        Party party = share.isGuarding() ? share.partyOf(call.call()) : null;
-        if (party == null) {
+        Flow flow = scheduler.isContended() ? scheduler.flowOf(call.call()) : null;
+        if (flow == null) {
             return true;
         }
-        call.comesEarly();
-        return share.takeTurn(call, party, Lane.WRITES, Costs.ofWrite(bytes));
+        call.markRequestPending();
+        return scheduler.takeTurnOrWait(call, flow, Resource.WRITES, Costs.ofWrite(bytes));
     }
 
     private boolean checkLimits(KvCall call) {
         // Now, because the turn may be taken within the raft loop.
-        call.party = share.partyOf(call.call());
-        if (!share.hasLimits()) {
+        call.flow = scheduler.flowOf(call.call());
+        if (!scheduler.hasLimits()) {
             return true;
         }
         long heldMax =
                 memory.isBounded() ? memory.limitBytes() / DELAYED_BUDGET_PARTS : Long.MAX_VALUE;
-        return share.passesLimits(call, call::message, call.bytes(), heldMax);
+        return scheduler.passLimitsOrWait(call, call::message, call.bytes(), heldMax);
     }
 
-    private boolean takeTurn(KvCall call) {
-        Party party = call.party;
-        if (party == null) {
+    private boolean takeTurnOrWait(KvCall call) {
+        Flow flow = call.flow;
+        if (flow == null) {
             return true;
         }
         if (call.isRead() && isShort(call)) {
-            boolean isVital = RequestKeys.isVital(call.message());
-            return share.passesToll(call, party, Costs.SHORT_CALL, isVital);
+            boolean isExempt = RequestKeys.isExempt(call.message());
+            return scheduler.admitShortOrWait(call, flow, Costs.SHORT_CALL, isExempt);
         }
         call.isLongRead = call.isRead();
-        long cost = call.isRead() ? party.readCost() : call.writeCost();
-        if (call.goesOnAt(cost)) {
+        long cost = call.isRead() ? flow.readCost() : call.writeCost();
+        if (call.tryKeepTurn(cost)) {
             return true;
         }
         if (call.isRead()) {
-            return share.takeTurn(call, party, Lane.READS, cost);
+            return scheduler.takeTurnOrWait(call, flow, Resource.READS, cost);
         }
-        long due = party.sample(cost);
-        return due == 0 || share.takeTurn(call, party, Lane.WRITES, due);
+        long due = flow.sample(cost);
+        return due == 0 || scheduler.takeTurnOrWait(call, flow, Resource.WRITES, due);
     }
 
     private boolean passes(Step step, KvCall call) throws RefusedException {
         return switch (step) {
             case GUARD -> checkGuard(call);
             case ROOM -> checkRoom(call);
-            case FORM -> call.isUsual() || checkForm(call);
+            case FORM -> call.isFastPath() || checkForm(call);
             case EARLY_USER -> !call.hasManyOperations || identify(call);
             case EARLY_POOL -> !call.hasManyOperations || moveToPool(call);
             case EARLY_RIGHTS -> !call.hasManyOperations || checkRights(call);
-            case OVERLAP -> call.isUsual() || checkOverlap(call);
+            case OVERLAP -> call.isFastPath() || checkOverlap(call);
             case LIMITS -> checkLimits(call);
             case BARRIER -> !call.isRead() || isSerializable(call) || awaitBarrier(call);
-            case TURN -> takeTurn(call);
-            case POOL -> call.isUsual() || call.isOnPool || isShort(call) || moveToPool(call);
+            case TURN -> takeTurnOrWait(call);
+            case POOL -> call.isFastPath() || call.isOnPool || isShort(call) || moveToPool(call);
             case UNREAD_RESPONSES -> !call.returnsPairs() || awaitClient(call);
             case RESPONSE_MEMORY -> call.isRead() || !call.copiesPairs() || reserveResponse(call);
             case USER -> identify(call);
-            case OLD_MEMBERS -> call.isRead() || !rangeGate.appliesTo(call) || checkRanges(call);
+            case OLD_MEMBERS -> call.isRead() || !oldMembers.appliesTo(call) || checkRanges(call);
             case QUOTAS -> call.isRead() || store.quotas().isEmpty() || checkQuotas(call);
         };
     }
@@ -303,10 +303,10 @@ final class Admission {
     }
 
     private boolean checkRoom(KvCall call) throws RefusedException {
-        if (call.isUsual()) {
-            space.check(UsualWrite.chargeBytes(call.facts()));
-            if (UsualWrite.hasPut(call.facts())) {
-                storeMemory.checkPut(UsualWrite.hasLease(call.facts()));
+        if (call.isFastPath()) {
+            space.check(FastPathWrite.chargeBytes(call.summary()));
+            if (FastPathWrite.hasPut(call.summary())) {
+                storeMemory.checkPut(FastPathWrite.hasLease(call.summary()));
             }
         } else if (call.message() instanceof PutRequest put) {
             space.check(BackendQuota.charge(put));
@@ -429,7 +429,7 @@ final class Admission {
         if (!memory.isBounded()) {
             return true;
         }
-        if (call.isUsual() && unestimated.tryAcquire()) {
+        if (call.isFastPath() && unestimated.tryAcquire()) {
             call.whenEnded(endUnestimated);
             return true;
         }
@@ -536,7 +536,7 @@ final class Admission {
 
     private boolean checkRanges(KvCall call) throws RefusedException {
         try {
-            rangeGate.check((TxnRequest) call.message(), call.caller, call);
+            oldMembers.check((TxnRequest) call.message(), call.caller, call);
             return true;
         } catch (RefusedException refused) {
             return catchUpOrRefuse(Step.OLD_MEMBERS, call, refused);

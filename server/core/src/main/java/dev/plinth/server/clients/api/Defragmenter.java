@@ -56,8 +56,9 @@ public final class Defragmenter {
         try {
             Backend present = backend.get();
             SpaceLog.Sizes before = SpaceLog.defragmenting(present, log);
-            GivingWay pace =
-                    new GivingWay(member::appliedIndex, clock, TimeUnit.NANOSECONDS::sleep);
+            BackgroundThrottle pace =
+                    new BackgroundThrottle(
+                            member::appliedIndex, clock, TimeUnit.NANOSECONDS::sleep);
             Runnable betweenSteps = pace.betweenSteps(nanosLeft);
             while (!present.defragment(betweenSteps)) {
                 Backend next = backend.get();

@@ -8,13 +8,13 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.clients.activity.KeptRequest;
 import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.clients.encoding.FastPathWrite;
 import dev.plinth.server.clients.encoding.PlainEncoding;
 import dev.plinth.server.clients.encoding.QuotaSpelling;
 import dev.plinth.server.clients.encoding.RequestDecoder;
-import dev.plinth.server.clients.encoding.UsualWrite;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
-import dev.plinth.server.fair.Party;
+import dev.plinth.server.fair.Flow;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.apply.Checkpoint;
@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A range, put, deletion or transaction on its way through {@link Admission}. A write arrives in
- * the array that becomes its log entry, and this object is also its proposal. A {@link UsualWrite}
- * is not decoded, unless a step or an observer needs that.
+ * the array that becomes its log entry, and this object is also its proposal. A {@link
+ * FastPathWrite} is not decoded, unless a step or an observer needs that.
  *
  * <p>One thread at a time works on it.
  */
@@ -56,7 +56,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
 
     private final Admission admission;
     private final Kind kind;
-    private long facts = UsualWrite.UNUSUAL;
+    private long summary = FastPathWrite.NEEDS_DECODING;
     private @Nullable Message message;
     private boolean isRead;
     private long requestId;
@@ -75,7 +75,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
     long keptBytes;
 
     /** Null until it is needed, and if calls are not scheduled. */
-    @Nullable Party party;
+    @Nullable Flow flow;
 
     /** From then on, the log has work with it even if its client goes away. */
     private volatile boolean isProposed;
@@ -101,19 +101,19 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
     @Override
     protected void run() throws RefusedException {
         if (kind == Kind.PUT) {
-            facts = UsualWrite.put(array, offset, offset + length);
+            summary = FastPathWrite.put(array, offset, offset + length);
         } else if (kind == Kind.TXN) {
             // Each of the two branches may add an operation to the compares.
             int compares =
                     Math.min(admission.txnOperationsMax(), Admission.SHORT_TXN_OPERATIONS - 2);
-            facts = UsualWrite.txn(array, offset, offset + length, compares);
+            summary = FastPathWrite.txn(array, offset, offset + length, compares);
         }
-        if (!isUsual()) {
+        if (!isFastPath()) {
             decode();
         }
         if (isRead) {
             // A long transaction has arrived as if it were a write.
-            leave(/* isMeasured= */ false);
+            endTurn(/* isMeasured= */ false);
         }
         asks(isRead ? message() : this);
         admission.proceed(this);
@@ -137,10 +137,10 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
 
     @Override
     protected void worked(long bytes, long readNanos) {
-        if (party != null && isLongRead) {
-            party.hasRead(bytes, readNanos);
-        } else if (party != null && isRead) {
-            party.owe(Costs.ofSent(bytes));
+        if (flow != null && isLongRead) {
+            flow.hasRead(bytes, readNanos);
+        } else if (flow != null && isRead) {
+            flow.addToBatch(Costs.ofSent(bytes));
         }
     }
 
@@ -166,7 +166,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
     /** What a write will cost. Nobody knows yet how many keys its ranges have. */
     long writeCost() {
         long cost = Costs.ofWrite(length);
-        if (isUsual()) {
+        if (isFastPath()) {
             return cost;
         }
         return cost
@@ -184,7 +184,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
 
     private void decode() throws RefusedException {
         if (kind == Kind.TXN) {
-            new EncodedTxnCheck(admission.txnOperationsMax()).check(array, offset, length);
+            new TxnSizePrecheck(admission.txnOperationsMax()).check(array, offset, length);
         }
         Message decoded = message();
         isRead =
@@ -230,26 +230,26 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
         return isRead;
     }
 
-    boolean isUsual() {
-        return facts != UsualWrite.UNUSUAL;
+    boolean isFastPath() {
+        return summary != FastPathWrite.NEEDS_DECODING;
     }
 
-    /** See {@link UsualWrite}. */
-    long facts() {
-        return facts;
+    /** See {@link FastPathWrite}. */
+    long summary() {
+        return summary;
     }
 
     /** Whether the response may be more than a few numbers. */
     boolean returnsPairs() {
-        return isUsual()
-                ? UsualWrite.hasGet(facts)
+        return isFastPath()
+                ? FastPathWrite.hasGet(summary)
                 : !(message() instanceof PutRequest put) || put.getPrevKv();
     }
 
     /** Whether applying this write may copy stored pairs. */
     boolean copiesPairs() {
         return returnsPairs()
-                || (!isUsual() && message() instanceof PutRequest put && put.getIgnoreValue());
+                || (!isFastPath() && message() instanceof PutRequest put && put.getIgnoreValue());
     }
 
     @Override

@@ -147,7 +147,7 @@ final class KvService {
             // The client decides how long this is held, so it must not be the worst case.
             long heldBytes = outlineBytes + Math.min(pieceBytes, body.pieceBytes());
             call.keepOnly(heldBytes);
-            call.holds(Math.clamp(heldBytes, 0, Integer.MAX_VALUE));
+            call.countUnread(Math.clamp(heldBytes, 0, Integer.MAX_VALUE));
             recordRead(request, call, startNanos, body.size());
             context.threads().background().execute(() -> call.respond(revision, body));
         }

@@ -16,7 +16,7 @@ import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.encoding.RequestDecoder;
-import dev.plinth.server.clients.fair.KeyspaceShare;
+import dev.plinth.server.clients.fair.CallScheduler;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.observability.Counter;
@@ -57,7 +57,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
     private final Executor reads;
     private final Log log;
 
-    private final LeaderWatch leaderWatch;
+    private final LeaderMonitor leaderMonitor;
     private final Callers callers;
     private final Counter renewals;
     private final AuthStore auth;
@@ -65,12 +65,12 @@ final class LeaseKeepAliveStream implements Call.Handler {
     private final CallObservers observers;
     private final Clock clock;
     private final MemoryBudget memory;
-    private final KeyspaceShare share;
+    private final CallScheduler scheduler;
 
-    LeaseKeepAliveStream(ServiceContext context, LeaderWatch leaderWatch, Callers callers) {
+    LeaseKeepAliveStream(ServiceContext context, LeaderMonitor leaderMonitor, Callers callers) {
         this.callers = callers;
         this.memory = context.memory();
-        this.share = context.share();
+        this.scheduler = context.scheduler();
         this.renewals =
                 context.measurements()
                         .metrics()
@@ -86,7 +86,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
         this.reads = context.threads().reads();
         this.log = context.measurements().log();
 
-        this.leaderWatch = leaderWatch;
+        this.leaderMonitor = leaderMonitor;
         this.observers = context.measurements().observers();
         this.clock = context.measurements().clock();
     }
@@ -95,7 +95,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
     public Call.Listener start(Call call) {
         Stream receiver = new Stream(call);
         if (CallGuard.wantsLeader(call.headers())) {
-            receiver.leave = leaderWatch.join(() -> receiver.close(EtcdError.NO_LEADER.status()));
+            receiver.leave = leaderMonitor.join(() -> receiver.close(EtcdError.NO_LEADER.status()));
         }
         call.sendHeaders();
         call.request(1);
@@ -154,7 +154,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
                 }
             }
             leaseId = request.getID();
-            if (share.passesToll(this, Costs.SHORT_CALL, /* isVital= */ true)) {
+            if (scheduler.admitShortOrWait(this, Costs.SHORT_CALL, /* isExempt= */ true)) {
                 resume();
             }
         }

@@ -17,7 +17,7 @@ import dev.plinth.server.clients.budget.StoreMemory;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
-import dev.plinth.server.clients.fair.KeyspaceShare;
+import dev.plinth.server.clients.fair.CallScheduler;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.replication.member.LeaseCalls;
@@ -62,7 +62,7 @@ final class LeaseService {
     private final AuthStore auth;
     private final RequestRights rights;
     private final Executor reads;
-    private final KeyspaceShare share;
+    private final CallScheduler scheduler;
 
     LeaseService(ServiceContext context, Proposer proposer, SpaceCheck space, Callers callers) {
         this.callers = callers;
@@ -77,7 +77,7 @@ final class LeaseService {
         this.proposer = proposer;
         this.clock = context.measurements().clock();
         this.reads = context.threads().reads();
-        this.share = context.share();
+        this.scheduler = context.scheduler();
     }
 
     void grant(LeaseGrantRequest request, UnaryCall call) throws RefusedException {
@@ -114,7 +114,7 @@ final class LeaseService {
             return;
         }
         long id = request.getID();
-        LeaseQuestion question = LeaseQuestion.of(call, share, reads);
+        LeaseQuery question = LeaseQuery.of(call, scheduler, reads);
         Callers.Action answer =
                 caller -> {
                     auth.checkUser(caller);
@@ -132,7 +132,7 @@ final class LeaseService {
                 CallBarrier.pinning(call, () -> callers.identify(call, answer)));
     }
 
-    private void findTime(long id, Caller caller, LeaseQuestion question) throws RefusedException {
+    private void findTime(long id, Caller caller, LeaseQuery question) throws RefusedException {
         if (member.leaderId() == member.memberId()) {
             LeaseTimeToLive found = lessor.timeToLive(id, false, clock.monotonicNanos());
             auth.checkUnchanged(caller);
@@ -142,12 +142,12 @@ final class LeaseService {
         }
     }
 
-    private void askForKeys(long id, Caller caller, LeaseQuestion question) {
+    private void askForKeys(long id, Caller caller, LeaseQuery question) {
         KeysSize size = lessor.keysSize(id);
         question.inTurn(cost(size.count(), size.bytes()), () -> findKeys(id, caller, question));
     }
 
-    private void findKeys(long id, Caller caller, LeaseQuestion question) throws RefusedException {
+    private void findKeys(long id, Caller caller, LeaseQuery question) throws RefusedException {
         boolean isLeader = member.leaderId() == member.memberId();
         long bytes = listedBytes(lessor.keysSize(id), isLeader ? 1 : FORWARDED_COPIES);
         if (!question.reserve(bytes, () -> askForKeys(id, caller, question))) {
@@ -164,7 +164,7 @@ final class LeaseService {
     }
 
     private void keysArrived(
-            long id, @Nullable LeaseTimeToLive found, Caller caller, LeaseQuestion question) {
+            long id, @Nullable LeaseTimeToLive found, Caller caller, LeaseQuery question) {
         KeysSize size = sizeOf(found);
         // Now, because the keys must not wait for a turn without being counted.
         if (question.unary.reserve(listedBytes(size, 2), () -> askForKeys(id, caller, question))) {
@@ -180,7 +180,7 @@ final class LeaseService {
             @Nullable LeaseTimeToLive found,
             KeysSize size,
             Caller caller,
-            LeaseQuestion question) {
+            LeaseQuery question) {
         if (question.unary.reserve(listedBytes(size, 1), () -> askForKeys(id, caller, question))) {
             respond(id, found, question.unary);
         }
@@ -202,7 +202,7 @@ final class LeaseService {
     private void forward(
             long id,
             boolean withKeys,
-            LeaseQuestion question,
+            LeaseQuery question,
             Consumer<@Nullable LeaseTimeToLive> answered) {
         CompletionStage<LeaseTimeToLive> request = leaderLeases.timeToLive(id, withKeys);
         question.awaits(request);
@@ -240,7 +240,7 @@ final class LeaseService {
     }
 
     void leases(LeaseLeasesRequest request, UnaryCall call) {
-        LeaseQuestion question = LeaseQuestion.of(call, share, reads);
+        LeaseQuery question = LeaseQuery.of(call, scheduler, reads);
         callers.identify(
                 call,
                 caller -> {
@@ -249,13 +249,13 @@ final class LeaseService {
                 });
     }
 
-    private void askForLeases(Caller caller, LeaseQuestion question) {
+    private void askForLeases(Caller caller, LeaseQuery question) {
         // The check of the rights may visit all attached keys.
         long cost = Costs.UNKNOWN + cost(lessor.leaseCount(), 0);
         question.inTurn(cost, () -> respondLeases(caller, question));
     }
 
-    private void respondLeases(Caller caller, LeaseQuestion question) throws RefusedException {
+    private void respondLeases(Caller caller, LeaseQuery question) throws RefusedException {
         long bytes = (long) lessor.leaseCount() * LISTED_LEASE_BYTES;
         if (!question.reserve(bytes, () -> askForLeases(caller, question))) {
             return;

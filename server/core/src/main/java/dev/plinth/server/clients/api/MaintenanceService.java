@@ -21,10 +21,10 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
-import dev.plinth.server.clients.call.ColdMark;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.clients.call.WarmUpStatus;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.error.EtcdError;
@@ -189,7 +189,7 @@ final class MaintenanceService {
         }
         state.others().addTo(response);
         if (member.isCold()) {
-            ColdMark.addTo(response);
+            WarmUpStatus.addTo(response);
         }
         call.respond(store.currentRevision(), ResponseBody.of(response.build()));
     }

@@ -227,7 +227,7 @@ final class RangeRead {
         }
         call.keepOnly(bytes);
         // These bytes also count as part of the client's unread responses.
-        call.holds(Math.toIntExact(bytes));
+        call.countUnread(Math.toIntExact(bytes));
         PacedRange paced = new PacedRange(context, request, held, found, call);
         record(Math.toIntExact(found.size().pairs()), paced.size());
         context.threads().background().execute(() -> call.respond(current, paced));

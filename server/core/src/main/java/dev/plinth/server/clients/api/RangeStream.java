@@ -17,7 +17,7 @@ import dev.plinth.server.clients.call.StreamMemory;
 import dev.plinth.server.clients.call.StreamSender;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
-import dev.plinth.server.clients.fair.KeyspaceShare;
+import dev.plinth.server.clients.fair.CallScheduler;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.server.replication.member.Barrier;
@@ -80,7 +80,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     private final AuthStore auth;
     private final MemoryBudget memory;
     private final Semaphore turns;
-    private final KeyspaceShare share;
+    private final CallScheduler scheduler;
     private final Executor reads;
     private final Clock clock;
 
@@ -88,7 +88,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         this.auth = context.state().auth();
         this.memory = context.memory();
         this.turns = context.threads().listTurns();
-        this.share = context.share();
+        this.scheduler = context.scheduler();
         this.reads = context.threads().reads();
         this.clock = context.measurements().clock();
         this.member = context.state().member();
@@ -109,7 +109,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     public void run(RangeRequest request, Caller caller, StreamSender sender)
             throws RefusedException, InterruptedException {
         auth.checkRead(caller, request.getKey(), request.getRangeEnd());
-        LongConsumer limits = share.awaitLimits(sender.call(), request);
+        LongConsumer limits = scheduler.awaitLimits(sender.call(), request);
         try {
             read(request, caller, sender);
         } finally {
@@ -159,7 +159,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
             if (clock.monotonicNanos() - begunNanos > SLOW_PART_NANOS) {
                 held.release();
             }
-            return !lacksMemory() || held.hold(lackingBytes);
+            return !lacksMemory() || held.reserve(lackingBytes);
         }
 
         /** Returns whether the stream has memory with which it can go on if its part is shorter. */
@@ -174,7 +174,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         boolean trySend(EncodedResponse part) {
             // Even the smallest budget must let a stream through.
             long bytes = Math.min(part.size(), memory.limitBytes() / 2);
-            lackingBytes = held.tryHold(bytes) ? 0 : bytes;
+            lackingBytes = held.tryReserve(bytes) ? 0 : bytes;
             if (lacksMemory()) {
                 part.release();
                 return false;
@@ -234,7 +234,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     /** Takes no list turn: the pool limits this work, and its queue would hold up all lists. */
     private void inTurnOnPool(StreamSender sender, Work work)
             throws RefusedException, InterruptedException {
-        Runnable endTurn = share.awaitPiece(sender.call(), targetBytes);
+        Runnable endTurn = scheduler.awaitPiece(sender.call(), targetBytes);
         try {
             onPool(work);
         } finally {
@@ -245,7 +245,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     private void inListTurn(StreamSender sender, Work work)
             throws RefusedException, InterruptedException {
         Runnable endTurn =
-                PacedRange.withListTurn(share.awaitPiece(sender.call(), targetBytes), turns);
+                PacedRange.withListTurn(scheduler.awaitPiece(sender.call(), targetBytes), turns);
         try {
             work.run();
         } finally {

@@ -123,12 +123,15 @@ final class ResponseSizes {
         List<RequestOp> success = request.getSuccessList();
         List<RequestOp> failure = request.getFailureList();
         return Math.max(
-                responseBytes(success, OwnPuts.of(success), view, checkpoint),
-                responseBytes(failure, OwnPuts.of(failure), view, checkpoint));
+                responseBytes(success, BranchPuts.of(success), view, checkpoint),
+                responseBytes(failure, BranchPuts.of(failure), view, checkpoint));
     }
 
     private long responseBytes(
-            List<RequestOp> branch, @Nullable OwnPuts puts, ReadView view, Checkpoint checkpoint) {
+            List<RequestOp> branch,
+            @Nullable BranchPuts puts,
+            ReadView view,
+            Checkpoint checkpoint) {
         long bytes = 0;
         for (RequestOp op : branch) {
             checkpoint.pass();
@@ -160,7 +163,8 @@ final class ResponseSizes {
         return bytes;
     }
 
-    private static long responseBytes(RangeRequest range, @Nullable OwnPuts puts, ReadView view) {
+    private static long responseBytes(
+            RangeRequest range, @Nullable BranchPuts puts, ReadView view) {
         // A future revision may exist when the transaction is applied.
         long revision = range.getRevision() > view.revision() ? 0 : range.getRevision();
         RangeQuery query = RangeQueries.of(range, range.getKey(), range.getLimit(), revision);

@@ -53,7 +53,7 @@ public final class Services {
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
             insightCalls;
     private final Callers callers;
-    private final LeaderWatch leaderWatch;
+    private final LeaderMonitor leaderMonitor;
     private final List<ServedMethod> own = new ArrayList<>();
     private final ServingState serving;
 
@@ -109,14 +109,14 @@ public final class Services {
         this.maintenance = new MaintenanceService(context, proposer, callers, serving);
         this.auth = new AuthService(context.state(), context.passwords(), proposer, callers);
         this.insightCalls = insightCalls;
-        this.leaderWatch = new LeaderWatch(context.state().member(), log);
+        this.leaderMonitor = new LeaderMonitor(context.state().member(), log);
         this.shared =
                 new UnaryCall.Shared(
                         context.state().member(),
                         context.measurements().slowCalls(),
                         context.measurements().observers(),
                         context.memory(),
-                        context.share());
+                        context.scheduler());
         bindKeys();
         bindCluster();
         bindAuth();
@@ -144,7 +144,7 @@ public final class Services {
         Runnable look = () -> serving.look(context.state().member());
         look.run();
         Future<?> health = timer.scheduleWithFixedDelay(look, 1, 1, TimeUnit.SECONDS);
-        Future<?> leader = leaderWatch.start(timer, context.limits().electionTimeoutNanos());
+        Future<?> leader = leaderMonitor.start(timer, context.limits().electionTimeoutNanos());
         return () -> {
             health.cancel(false);
             leader.cancel(false);
@@ -178,7 +178,7 @@ public final class Services {
         }
         if (tenant != null) {
             all.replaceAll(method ->
-                    ChargedCall.around(method, tenant, RequestKeys.vitalOf(method.descriptor())));
+                    ChargedCall.around(method, tenant, RequestKeys.exemptOf(method.descriptor())));
         }
         return all;
     }
@@ -196,10 +196,10 @@ public final class Services {
         unary(KVGrpc.getCompactMethod(), kv::compact);
         add(
                 WatchGrpc.getWatchMethod(),
-                guard.before(new WatchHandler(context, leaderWatch, callers)));
+                guard.before(new WatchHandler(context, leaderMonitor, callers)));
         add(
                 LeaseGrpc.getLeaseKeepAliveMethod(),
-                guard.before(new LeaseKeepAliveStream(context, leaderWatch, callers)));
+                guard.before(new LeaseKeepAliveStream(context, leaderMonitor, callers)));
         unary(LeaseGrpc.getLeaseGrantMethod(), lease::grant);
         unary(LeaseGrpc.getLeaseRevokeMethod(), lease::revoke);
         unary(LeaseGrpc.getLeaseTimeToLiveMethod(), lease::timeToLive);

@@ -7,12 +7,12 @@ import dev.plinth.api.etcdserverpb.SnapshotResponse;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.BackendSnapshot;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.call.Gate;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.StreamMemory;
 import dev.plinth.server.clients.call.StreamSender;
+import dev.plinth.server.clients.call.UnaryScheduler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.observability.Buckets;
@@ -48,13 +48,15 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>Reads a pinned version of the file as fast as the receiver accepts it, a few blobs in each
- * turn among the reads. While clients write, it leaves them processor time, see {@link GivingWay}.
+ * turn among the reads. While clients write, it leaves them processor time, see {@link
+ * BackgroundThrottle}.
  */
 public final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest> {
     private static final int BLOB_BYTES = 32 << 10;
 
     /** The 1 MiB into which the file is read, a burst that waits for the receiver, and buffers. */
-    private static final int STREAM_BYTES = (1 << 20) + GivingWay.BURST_BYTES + 4 * BLOB_BYTES;
+    private static final int STREAM_BYTES =
+            (1 << 20) + BackgroundThrottle.BURST_BYTES + 4 * BLOB_BYTES;
 
     private final LocalMember member;
     private final Supplier<Backend> backend;
@@ -62,7 +64,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
     private final Clock clock;
     private final Histogram seconds;
     private final Log log;
-    private final Gate gate;
+    private final UnaryScheduler scheduler;
 
     /** Null in the main store, whose backup must not depend on the memory that clients leave. */
     private final @Nullable MemoryBudget memory;
@@ -78,7 +80,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
         MemberState state = context.state();
         Measurements measurements = context.measurements();
         this.memory = called.state().memory().tenant() == null ? null : called.memory();
-        this.gate = called.share();
+        this.scheduler = called.scheduler();
         this.clock = measurements.clock();
         this.seconds =
                 measurements
@@ -112,7 +114,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
             return;
         }
         try (StreamMemory held = new StreamMemory(memory, sender)) {
-            if (held.hold(STREAM_BYTES)) {
+            if (held.reserve(STREAM_BYTES)) {
                 stream(sender, null);
             }
         }
@@ -123,10 +125,12 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
         EarlyCommits.caughtUp(member).join();
         String version = Objects.requireNonNullElse(member.storageVersion(), "");
         long startNanos = clock.monotonicNanos();
-        GivingWay pace = new GivingWay(member::appliedIndex, clock, TimeUnit.NANOSECONDS::sleep);
+        BackgroundThrottle throttle =
+                new BackgroundThrottle(member::appliedIndex, clock, TimeUnit.NANOSECONDS::sleep);
         try (BackendSnapshot snapshot = backend.get().snapshot();
                 BlobChannel channel =
-                        new BlobChannel(snapshot.sizeBytes(), version, sender, gate, pace, crc)) {
+                        new BlobChannel(
+                                snapshot.sizeBytes(), version, sender, scheduler, throttle, crc)) {
             long bytes = snapshot.sizeBytes();
             String size = ByteSizes.text(bytes);
             log.info(
@@ -169,8 +173,8 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
     /** Divides the output into blobs. */
     private static final class BlobChannel implements WritableByteChannel {
         private final StreamSender sender;
-        private final Gate gate;
-        private final GivingWay pace;
+        private final UnaryScheduler scheduler;
+        private final BackgroundThrottle throttle;
         private final String version;
         private final @Nullable Checksum crc;
         private final MessageDigest digest = sha256();
@@ -187,12 +191,12 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
                 long sizeBytes,
                 String version,
                 StreamSender sender,
-                Gate gate,
-                GivingWay pace,
+                UnaryScheduler scheduler,
+                BackgroundThrottle throttle,
                 @Nullable Checksum crc) {
             this.crc = crc;
-            this.gate = gate;
-            this.pace = pace;
+            this.scheduler = scheduler;
+            this.throttle = throttle;
             this.remaining = sizeBytes;
             this.version = version;
             this.sender = sender;
@@ -250,14 +254,14 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
                     if (!sender.awaitRoom()) {
                         throw new ClosedChannelException();
                     }
-                    endTurn = gate.awaitPiece(sender.call(), GivingWay.BURST_BYTES);
+                    endTurn = scheduler.awaitPiece(sender.call(), BackgroundThrottle.BURST_BYTES);
                     turnBytes = 0;
                 }
                 sender.sendAtOnce(EncodedResponse.withoutHeader(ResponseBody.of(response)));
                 turnBytes += bytes.size();
-                if (turnBytes >= GivingWay.BURST_BYTES) {
+                if (turnBytes >= BackgroundThrottle.BURST_BYTES) {
                     leave();
-                    pace.sent(turnBytes);
+                    throttle.sent(turnBytes);
                 }
             } catch (InterruptedException e) {
                 throw new InterruptedIOException();

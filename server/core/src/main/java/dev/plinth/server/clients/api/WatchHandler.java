@@ -24,7 +24,7 @@ import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
-import dev.plinth.server.fair.Party;
+import dev.plinth.server.fair.Flow;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.server.memory.MemoryShare.Kind;
 import dev.plinth.server.observability.Counter;
@@ -68,11 +68,11 @@ final class WatchHandler implements Call.Handler {
     private final WatchSendTimes sendTimes;
     private final ServiceContext context;
 
-    private final LeaderWatch leaderWatch;
+    private final LeaderMonitor leaderMonitor;
     private final Callers callers;
     private final CallObservers observers;
 
-    WatchHandler(ServiceContext context, LeaderWatch leaderWatch, Callers callers) {
+    WatchHandler(ServiceContext context, LeaderMonitor leaderMonitor, Callers callers) {
         this.streams =
                 context.measurements()
                         .metrics()
@@ -95,7 +95,7 @@ final class WatchHandler implements Call.Handler {
         this.observers = context.measurements().observers();
         this.context = context;
 
-        this.leaderWatch = leaderWatch;
+        this.leaderMonitor = leaderMonitor;
     }
 
     @Override
@@ -136,7 +136,7 @@ final class WatchHandler implements Call.Handler {
         private final WatchStream stream;
         private final WatchOutbox outbox;
         private final Map<Long, Watcher> watchers = new ConcurrentHashMap<>();
-        private Runnable leaveLeaderWatch = () -> {};
+        private Runnable leaveLeaderMonitor = () -> {};
         private @Nullable Future<?> progressTimer;
         private boolean hasEnded;
 
@@ -157,11 +157,11 @@ final class WatchHandler implements Call.Handler {
         Stream(Call call) {
             super(call, context.memory());
             this.origin = Client.of(call).origin();
-            Party party = context.share().partyOf(call);
+            Flow flow = context.scheduler().flowOf(call);
             WatchHub hub = context.state().store().watchHub();
-            this.stream = party == null ? hub.open(this) : hub.open(this, party.user(), party);
+            this.stream = flow == null ? hub.open(this) : hub.open(this, flow.user(), flow);
             this.outbox =
-                    new WatchOutbox(call, context, party, sendTimes, stream::resume, this::fail);
+                    new WatchOutbox(call, context, flow, sendTimes, stream::resume, this::fail);
             streams.add(1);
         }
 
@@ -171,7 +171,7 @@ final class WatchHandler implements Call.Handler {
         void start(boolean wantsLeader) {
             observers.opened(this);
             if (wantsLeader) {
-                leaveLeaderWatch = leaderWatch.join(() -> fail(EtcdError.NO_LEADER.status()));
+                leaveLeaderMonitor = leaderMonitor.join(() -> fail(EtcdError.NO_LEADER.status()));
             }
         }
 
@@ -196,7 +196,7 @@ final class WatchHandler implements Call.Handler {
                 streams.add(-1);
                 observers.closed(this);
             }
-            leaveLeaderWatch.run();
+            leaveLeaderMonitor.run();
             stopTimer();
         }
 
@@ -208,11 +208,11 @@ final class WatchHandler implements Call.Handler {
                 withHub(() -> abortNow(malformed.getStatus()));
                 return;
             }
-            isCounted = !request.hasCreateRequest() || !context.share().hasLimits();
+            isCounted = !request.hasCreateRequest() || !context.scheduler().hasLimits();
             // A watcher that begins in the past has history to read.
             boolean isBehind = request.getCreateRequest().getStartRevision() > 0;
             long cost = length + (isBehind ? HISTORY_COST : Costs.CALL);
-            if (context.share().passesToll(this, cost, /* isVital= */ false)) {
+            if (context.scheduler().admitShortOrWait(this, cost, /* isExempt= */ false)) {
                 resume();
             }
         }
@@ -232,8 +232,8 @@ final class WatchHandler implements Call.Handler {
             if (!isCounted) {
                 isCounted = true;
                 int bytes = next.getSerializedSize();
-                if (!context.share()
-                        .passesLimits(this, next::getCreateRequest, bytes, Long.MAX_VALUE)) {
+                if (!context.scheduler()
+                        .passLimitsOrWait(this, next::getCreateRequest, bytes, Long.MAX_VALUE)) {
                     return;
                 }
             }

@@ -11,8 +11,8 @@ import dev.plinth.server.clients.call.UnreadEvents.Permit;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.WatchPart;
-import dev.plinth.server.clients.fair.DeliveryTurn;
-import dev.plinth.server.fair.Party;
+import dev.plinth.server.clients.fair.DeliveryJob;
+import dev.plinth.server.fair.Flow;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Call;
@@ -100,7 +100,7 @@ final class WatchOutbox {
     private final UnreadEvents unread;
     private final WatchSender sender;
     private final Executor loop;
-    private final DeliveryTurn delivery;
+    private final DeliveryJob delivery;
     private final Runnable onLoop = this::runOnLoop;
     private final Runnable onPool = this::run;
     private final Runnable room;
@@ -126,14 +126,14 @@ final class WatchOutbox {
     private long allowedBytes;
 
     /**
-     * @param party who pays for the work on the pool; null if nobody does
+     * @param flow who pays for the work on the pool; null if nobody does
      * @param room called when events are accepted again after a rejection
      * @param abort called after an unexpected error; must call {@link #end} with this status
      */
     WatchOutbox(
             Call call,
             ServiceContext context,
-            @Nullable Party party,
+            @Nullable Flow flow,
             WatchSendTimes times,
             Runnable room,
             Consumer<Status> abort) {
@@ -143,7 +143,7 @@ final class WatchOutbox {
                 context.state().store(),
                 context.limits().messageBytesMax(),
                 call::later,
-                new DeliveryTurn(context.threads().deliveries(), party),
+                new DeliveryJob(context.threads().deliveries(), flow),
                 context.memory(),
                 context.state().memory().tenant() != null,
                 context.measurements().log(),
@@ -158,7 +158,7 @@ final class WatchOutbox {
             KeyValueStore store,
             int messageBytesMax,
             Executor loop,
-            DeliveryTurn delivery,
+            DeliveryJob delivery,
             MemoryBudget memory,
             boolean isTenant,
             Log log,
@@ -291,7 +291,7 @@ final class WatchOutbox {
         discard();
         unread.close();
         sender.close();
-        delivery.leave(/* isMeasured= */ false);
+        delivery.endTurn(/* isMeasured= */ false);
     }
 
     private void discard() {
@@ -353,14 +353,14 @@ final class WatchOutbox {
             seen = wakeUps.get();
             try {
                 sendWhileReady();
-                delivery.leave(/* isMeasured= */ true);
+                delivery.endTurn(/* isMeasured= */ true);
                 if (allowedBytes < 0) {
                     // The wake-ups stay counted, so no other task starts in between.
                     moveToPool();
                     return;
                 }
             } catch (RuntimeException | Error fault) {
-                delivery.leave(/* isMeasured= */ false);
+                delivery.endTurn(/* isMeasured= */ false);
                 failed(fault);
             }
         } while (!wakeUps.compareAndSet(seen, 0));

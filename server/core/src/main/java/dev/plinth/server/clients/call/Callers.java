@@ -62,7 +62,7 @@ public final class Callers {
     public void identify(UnaryCall call, Action action) {
         if (awaitsToken(call.call())) {
             // Anybody can make up such a token, and must not keep others waiting with it.
-            call.leave(/* isMeasured= */ false);
+            call.endTurn(/* isMeasured= */ false);
         }
         identify(
                 call,

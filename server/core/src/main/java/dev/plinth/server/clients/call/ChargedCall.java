@@ -50,10 +50,10 @@ public final class ChargedCall implements Call.Listener {
     /**
      * The same method, which refuses the calls for which its keyspace has no room.
      *
-     * @param vital the requests that get through even then; null if it has none
+     * @param exempt the requests that get through even then; null if it has none
      */
     public static ServedMethod around(
-            ServedMethod method, TenantMemory memory, @Nullable VitalRequests vital) {
+            ServedMethod method, TenantMemory memory, @Nullable ExemptRequests exempt) {
         MethodDescriptor<?, ?> descriptor = method.descriptor();
         boolean isRenewal = RENEWAL.equals(descriptor.getFullMethodName());
         boolean isContender = CONTENDERS.contains(String.valueOf(descriptor.getServiceName()));
@@ -61,7 +61,7 @@ public final class ChargedCall implements Call.Listener {
                 descriptor,
                 call ->
                         new ChargedCall(call, memory, isContender)
-                                .start(method.handler(), isRenewal, vital));
+                                .start(method.handler(), isRenewal, exempt));
     }
 
     /** The method's own listener, which this class may have wrapped. */
@@ -70,11 +70,11 @@ public final class ChargedCall implements Call.Listener {
     }
 
     private Call.Listener start(
-            Call.Handler handler, boolean isRenewal, @Nullable VitalRequests vital) {
+            Call.Handler handler, boolean isRenewal, @Nullable ExemptRequests exempt) {
         long bytes = (isContender ? CONTENDER_BYTES : CALL_BYTES) + call.headers().bytes();
         Status refusal = charge(bytes, isRenewal);
-        if (refusal != null && vital != null) {
-            return new SpareCall(call, handler, vital, memory.spareRoom(), refusal).start(bytes);
+        if (refusal != null && exempt != null) {
+            return new SpareCall(call, handler, exempt, memory.spareRoom(), refusal).start(bytes);
         }
         if (passes(refusal)) {
             if (isRenewal || isContender) {

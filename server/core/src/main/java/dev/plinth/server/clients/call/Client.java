@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param address null for a caller in this process
  * @param certificateUser the user of calls without a token; null unless certificates name users
  * @param unread null for a caller in this process, which takes one response at a time
- * @param seat its place in the scheduler
+ * @param flowCache finds its flow in the scheduler
  * @param abandonedBytes the memory of its cancelled calls that still wait for a thread
  */
 public record Client(
@@ -20,7 +20,7 @@ public record Client(
         @Nullable SocketAddress address,
         @Nullable String certificateUser,
         @Nullable UnreadResponses unread,
-        Seat seat,
+        FlowCache flowCache,
         AtomicLong abandonedBytes) {
     /**
      * A client of gRPC.
@@ -34,13 +34,13 @@ public record Client(
                 address,
                 certificatesNameUsers ? commonName : null,
                 new UnreadResponses(),
-                new Seat(),
+                new FlowCache(),
                 new AtomicLong());
     }
 
     /** A client for which the JSON gateway or another service makes a call. */
     public static Client local(Origin origin, @Nullable String certificateUser) {
-        return new Client(origin, null, certificateUser, null, new Seat(), new AtomicLong());
+        return new Client(origin, null, certificateUser, null, new FlowCache(), new AtomicLong());
     }
 
     public static Client of(Call call) {

@@ -83,7 +83,7 @@ public abstract class Receiver extends PinnedCall {
             return Call.Memory.AWAITED;
         }
         if (arriving != null && !arriving.admits(length, connectionBytes)) {
-            leave(/* isMeasured= */ false);
+            endTurn(/* isMeasured= */ false);
             return Call.Memory.AWAITED;
         }
         return arriving != null && owner() != null ? Call.Memory.RESERVED : Call.Memory.UNRESERVED;
@@ -95,7 +95,7 @@ public abstract class Receiver extends PinnedCall {
         } else if (arriving.admits(length, connectionBytes)) {
             call.memoryChanged(Call.Memory.RESERVED);
         } else {
-            leave(/* isMeasured= */ false);
+            endTurn(/* isMeasured= */ false);
         }
     }
 
@@ -105,7 +105,7 @@ public abstract class Receiver extends PinnedCall {
      * @param next runs after a wait, unless the call has ended
      * @return false if the request has been refused, or waits
      */
-    public final boolean takesTurnFor(int length, Runnable next) {
+    public final boolean takeEarlyTurnOrWait(int length, Runnable next) {
         boolean passes = mayArrive(length);
         if (!passes) {
             arrival = next;
@@ -119,7 +119,7 @@ public abstract class Receiver extends PinnedCall {
     }
 
     @Override
-    protected final void turnCame() {
+    protected final void resumeAfterWait() {
         waited();
         Runnable waiting = arrival;
         arrival = null;

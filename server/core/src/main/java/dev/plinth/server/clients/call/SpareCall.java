@@ -8,12 +8,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A call with one request, beyond its keyspace's limit of open calls. It waits in the {@link
- * SpareRoom} for its request, and its method starts only if that is vital. For the call's loop.
+ * SpareRoom} for its request, and its method starts only if that is exempt. For the call's loop.
  */
 final class SpareCall implements Call.Listener {
     private final Call call;
     private final Call.Handler handler;
-    private final VitalRequests vital;
+    private final ExemptRequests exempt;
     private final SpareRoom room;
     private final Status refusal;
     private SpareRoom.@Nullable Place place;
@@ -21,10 +21,14 @@ final class SpareCall implements Call.Listener {
     private Call.Listener inner = Call.Listener.NONE;
 
     SpareCall(
-            Call call, Call.Handler handler, VitalRequests vital, SpareRoom room, Status refusal) {
+            Call call,
+            Call.Handler handler,
+            ExemptRequests exempt,
+            SpareRoom room,
+            Status refusal) {
         this.call = call;
         this.handler = handler;
-        this.vital = vital;
+        this.exempt = exempt;
         this.room = room;
         this.refusal = refusal;
     }
@@ -56,7 +60,7 @@ final class SpareCall implements Call.Listener {
 
     @Override
     public Call.Memory announced(int length, @Nullable LongSupplier connectionBytes) {
-        if (length > VitalRequests.BYTES_MAX) {
+        if (length > ExemptRequests.BYTES_MAX) {
             refuse();
         }
         return place == null ? Call.Memory.AWAITED : Call.Memory.UNRESERVED;
@@ -65,7 +69,7 @@ final class SpareCall implements Call.Listener {
     @Override
     public void message(byte[] array, int offset, int length) {
         // It may have been compressed, or come from the gateway, which announces nothing.
-        if (request == null && length <= VitalRequests.BYTES_MAX && vital.includes(array)) {
+        if (request == null && length <= ExemptRequests.BYTES_MAX && exempt.includes(array)) {
             request = array;
         } else {
             refuse();

@@ -26,7 +26,7 @@ public final class StreamMemory implements AutoCloseable {
      * Holds exactly this much, or returns false and keeps what it has. A stream that holds
      * something passes the calls that wait.
      */
-    public boolean tryHold(long bytes) {
+    public boolean tryReserve(long bytes) {
         held.shrinkTo(bytes);
         return holdsAny() ? held.tryGrowTo(bytes) : held.tryHold(bytes);
     }
@@ -36,8 +36,8 @@ public final class StreamMemory implements AutoCloseable {
     }
 
     /** Blocks until this much is held. Returns false if the call has ended first. */
-    public boolean hold(long bytes) throws RefusedException, InterruptedException {
-        if (tryHold(bytes)) {
+    public boolean reserve(long bytes) throws RefusedException, InterruptedException {
+        if (tryReserve(bytes)) {
             return true;
         }
         release();

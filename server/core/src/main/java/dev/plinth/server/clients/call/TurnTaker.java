@@ -2,21 +2,21 @@ package dev.plinth.server.clients.call;
 
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.fair.Lane;
-import dev.plinth.server.fair.Party;
-import dev.plinth.server.fair.Ticket;
+import dev.plinth.server.fair.Flow;
+import dev.plinth.server.fair.Job;
+import dev.plinth.server.fair.Resource;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.result.RefusedException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call that may have to wait for its turn. It is its own ticket. A wait ends on the call's loop,
- * and not at all if the call has ended before.
+ * A call that may have to wait for its turn. It is its own job. A wait ends on the call's loop, and
+ * not at all if the call has ended before.
  */
-public abstract class TurnTaker extends Ticket implements Call.Listener {
+public abstract class TurnTaker extends Job implements Call.Listener {
     protected final Call call;
     private volatile boolean isOver;
-    private volatile boolean isHeld;
+    private volatile boolean isSuspended;
     private volatile @Nullable Runnable endTokenWait;
 
     protected TurnTaker(Call call) {
@@ -27,38 +27,38 @@ public abstract class TurnTaker extends Ticket implements Call.Listener {
         return call;
     }
 
-    /** Enters the scheduler. Returns false if the call waits or was refused. */
-    public final boolean takeTurn(Party party, Lane lane, long cost, boolean isVital) {
-        Entry entry = enter(party, lane, cost, isVital);
+    /** Asks the scheduler for a turn. Returns false if the call waits or was refused. */
+    public final boolean takeTurnOrWait(Flow flow, Resource resource, long cost, boolean isExempt) {
+        Outcome outcome = requestTurn(flow, resource, cost, isExempt);
         if (isOver) {
-            // Its end may have come too early to take the ticket back.
-            leave(/* isMeasured= */ false);
-        } else if (entry == Entry.REFUSED) {
+            // Its end may have come too early to take the job back.
+            endTurn(/* isMeasured= */ false);
+        } else if (outcome == Outcome.REFUSED) {
             refuse(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
-        } else if (entry == Entry.WAITING) {
-            isHeld = true;
+        } else if (outcome == Outcome.QUEUED) {
+            isSuspended = true;
         }
-        return entry == Entry.STARTED;
+        return outcome == Outcome.STARTED;
     }
 
-    /** Call this before a wait that {@link #release} ends. */
-    public final void hold() {
-        isHeld = true;
+    /** Call this before a wait that {@link #resumeLater} ends. */
+    public final void suspend() {
+        isSuspended = true;
     }
 
     /** Ends a wait. Any thread. */
-    public final void release() {
+    public final void resumeLater() {
         call.later(() -> {
             if (!isOver) {
-                isHeld = false;
-                turnCame();
+                isSuspended = false;
+                resumeAfterWait();
             }
         });
     }
 
     /** Whether the call may still be waiting. */
-    protected final boolean isHeld() {
-        return isHeld;
+    protected final boolean isSuspended() {
+        return isSuspended;
     }
 
     /** Runs a task at the end of the call, or now if that is over. It may run twice. */
@@ -76,7 +76,7 @@ public abstract class TurnTaker extends Ticket implements Call.Listener {
     public void unpin() {}
 
     /** Goes on after a wait. */
-    protected abstract void turnCame();
+    protected abstract void resumeAfterWait();
 
     public void refuse(RefusedException reason) {
         call.close(ErrorMapping.status(reason));
@@ -84,16 +84,16 @@ public abstract class TurnTaker extends Ticket implements Call.Listener {
 
     @Override
     protected final void started() {
-        release();
+        resumeLater();
     }
 
     @Override
-    protected final void dropped(boolean isLate) {
-        EtcdError error = isLate ? EtcdError.TIMEOUT : EtcdError.STOPPED;
+    protected final void dropped(boolean isTimeout) {
+        EtcdError error = isTimeout ? EtcdError.TIMEOUT : EtcdError.STOPPED;
         call.later(() -> refuse(RefusedException.of(error)));
     }
 
-    /** Whether the work goes on after the call's end, and then gives the ticket back itself. */
+    /** Whether the work goes on after the call's end, and then gives the job back itself. */
     protected boolean outlastsCall() {
         return false;
     }
@@ -102,7 +102,7 @@ public abstract class TurnTaker extends Ticket implements Call.Listener {
     public void ended() {
         isOver = true;
         if (!outlastsCall()) {
-            leave(/* isMeasured= */ false);
+            endTurn(/* isMeasured= */ false);
         }
         Runnable task = endTokenWait;
         if (task != null) {

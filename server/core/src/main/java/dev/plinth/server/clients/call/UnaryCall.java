@@ -28,14 +28,14 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
             SlowCalls slowCalls,
             CallObservers observers,
             MemoryBudget memory,
-            Gate gate) {
+            UnaryScheduler scheduler) {
         /** For calls that are not scheduled. */
         public Shared(
                 LocalMember member,
                 SlowCalls slowCalls,
                 CallObservers observers,
                 MemoryBudget memory) {
-            this(member, slowCalls, observers, memory, Gate.OPEN);
+            this(member, slowCalls, observers, memory, UnaryScheduler.OPEN);
         }
     }
 
@@ -85,13 +85,13 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
      * The responses that the client has not read yet, on this call's connection. Null for calls of
      * the gateway, which takes one response at a time.
      */
-    private final @Nullable UnreadResponses untaken;
+    private final @Nullable UnreadResponses unread;
 
-    /** Whether to tell {@link #untaken} when the call ends. Set before the call uses it. */
-    private volatile boolean isCounted;
+    /** Whether to tell {@link #unread} when the call ends. Set before the call uses it. */
+    private volatile boolean isAmongUnread;
 
-    /** The bytes that {@link #untaken} counts for this response; guarded by its lock. */
-    long untakenBytes;
+    /** The bytes that {@link #unread} counts for this response; guarded by its lock. */
+    long unreadBytes;
 
     // Set before the call is passed to another thread.
     private @Nullable LongConsumer responseLimits;
@@ -104,7 +104,7 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     protected UnaryCall(Call call, Shared shared, @Nullable Executor executor) {
         super(call, shared.memory(), executor);
         this.shared = shared;
-        this.untaken = Client.of(call).unread();
+        this.unread = Client.of(call).unread();
         this.isObserved = shared.observers().isActive();
         this.startNanos = shared.slowCalls().nowNanos();
     }
@@ -143,10 +143,13 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
 
     @Override
     protected final boolean mayStart() {
-        return shared.gate().passes(this);
+        return shared.scheduler().admitOrWait(this);
     }
 
-    /** The {@link Gate} sees a call again after each wait, and marks here how far it has come. */
+    /**
+     * The {@link UnaryScheduler} sees a call again after each wait, and marks here how far it has
+     * come.
+     */
     public final void asksForTurn() {
         hasAskedForTurn = true;
     }
@@ -161,7 +164,7 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     }
 
     /** Whether its limits have counted the request. */
-    public final boolean isCounted() {
+    public final boolean hasPassedLimits() {
         return responseLimits != null;
     }
 
@@ -172,7 +175,7 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
 
     @Override
     public final Runnable awaitTurn(long bytes) throws InterruptedException {
-        return shared.gate().awaitPiece(call, bytes);
+        return shared.scheduler().awaitPiece(call, bytes);
     }
 
     /**
@@ -248,7 +251,7 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         if (bytes == 0 || responseMemory().tryHold(bytes)) {
             return true;
         }
-        leave(/* isMeasured= */ false);
+        endTurn(/* isMeasured= */ false);
         long withGrowth = Math.min(bytes + bytes / GROWTH_PARTS, shared.memory().largestBytes());
         responseMemory().await(Math.max(bytes, withGrowth), retry, this::refuse);
         return false;
@@ -286,12 +289,12 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
 
     /** Whether the call came over HTTP, or from another service in this process. */
     public boolean isOfGateway() {
-        return untaken == null;
+        return unread == null;
     }
 
     /** Whether the client has so many unread responses that the server should not produce more. */
     public boolean isClientBehind() {
-        UnreadResponses others = untaken;
+        UnreadResponses others = unread;
         return others != null && others.isFull();
     }
 
@@ -302,11 +305,11 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
      * @return false if the call may continue at once
      */
     public boolean putOff(Runnable rest) {
-        UnreadResponses others = untaken;
-        isCounted = true;
+        UnreadResponses others = unread;
+        isAmongUnread = true;
         // It may have waited for memory before. Other clients need that now.
         keepOnly(0);
-        leave(/* isMeasured= */ false);
+        endTurn(/* isMeasured= */ false);
         return others != null && others.putOff(this, rest);
     }
 
@@ -314,10 +317,10 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
      * Counts the memory of a response until the client has read it. A long response is counted
      * before it waits for a thread.
      */
-    public void holds(int bytes) {
-        UnreadResponses others = untaken;
+    public void countUnread(int bytes) {
+        UnreadResponses others = unread;
         if (others != null && bytes >= UnreadResponses.COUNTED_BYTES_MIN) {
-            isCounted = true;
+            isAmongUnread = true;
             others.add(this, bytes);
             Reservation own = responseMemory;
             if (own != null) {
@@ -330,9 +333,9 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
      * Stops counting the response's memory. Also called for a long response that arrives after an
      * error has ended the call.
      */
-    private void letGo() {
-        UnreadResponses others = untaken;
-        if (others != null && isCounted) {
+    private void releaseUnread() {
+        UnreadResponses others = unread;
+        if (others != null && isAmongUnread) {
             others.ended(this);
         }
     }
@@ -341,12 +344,12 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     public final void ended() {
         super.ended();
         chargeProposal();
-        if (isHeld() && isCancelled() && !outlastsCall()) {
+        if (isSuspended() && isCancelled() && !outlastsCall()) {
             // Nothing goes on with it, and observers should see who gave up.
             waited();
             fail(Status.CANCELLED);
         }
-        letGo();
+        releaseUnread();
         Reservation own = responseMemory;
         if (own != null) {
             own.close();
@@ -384,8 +387,8 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
     public void respond(EncodedResponse response) {
         if (!RESPONDED.compareAndSet(this, false, true)) {
             response.release();
-            leave(/* isMeasured= */ false);
-            letGo();
+            endTurn(/* isMeasured= */ false);
+            releaseUnread();
             return;
         }
         if (responseLimits != null) {
@@ -396,14 +399,14 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         int size = response.size();
         if (response.isPaced()) {
             // Each of its pieces takes a turn.
-            leave(/* isMeasured= */ true);
+            endTurn(/* isMeasured= */ true);
         } else {
-            holds(size);
+            countUnread(size);
         }
         try {
             call.respond(response);
         } finally {
-            leave(/* isMeasured= */ true);
+            endTurn(/* isMeasured= */ true);
         }
         // The client decides how long the rest is held. A short response is a part of its call.
         keepOnly(size < UnreadResponses.COUNTED_BYTES_MIN ? 0 : size);
@@ -446,7 +449,7 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
 
     @Override
     public void fail(Status status) {
-        leave(/* isMeasured= */ false);
+        endTurn(/* isMeasured= */ false);
         if (RESPONDED.compareAndSet(this, false, true)) {
             call.close(status);
             report(null, status);

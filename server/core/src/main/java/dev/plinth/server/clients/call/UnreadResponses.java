@@ -85,7 +85,7 @@ public final class UnreadResponses {
     synchronized void add(UnaryCall call, long responseBytes) {
         // A cancelled call may have ended already.
         if (!call.isCancelled()) {
-            call.untakenBytes += responseBytes;
+            call.unreadBytes += responseBytes;
             bytes += responseBytes;
         }
     }
@@ -94,8 +94,8 @@ public final class UnreadResponses {
     void ended(UnaryCall call) {
         synchronized (this) {
             waiting.remove(call);
-            bytes -= call.untakenBytes;
-            call.untakenBytes = 0;
+            bytes -= call.unreadBytes;
+            call.unreadBytes = 0;
         }
         wakeOthers();
     }

@@ -3,8 +3,8 @@ package dev.plinth.server.clients.context;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.fair.CallScheduler;
 import dev.plinth.server.clients.fair.Fairness;
-import dev.plinth.server.clients.fair.KeyspaceShare;
 import dev.plinth.server.state.auth.Passwords;
 import dev.plinth.server.threads.CallThreads;
 import java.util.random.RandomGenerator;
@@ -15,7 +15,7 @@ import java.util.random.RandomGenerator;
  * @param state this member and its data
  * @param cluster what concerns the whole cluster
  * @param random for jitter
- * @param share what these services get of the process
+ * @param scheduler what these services get of the process
  */
 public record ServiceContext(
         MemberState state,
@@ -26,7 +26,7 @@ public record ServiceContext(
         Measurements measurements,
         Passwords passwords,
         RandomGenerator random,
-        KeyspaceShare share) {
+        CallScheduler scheduler) {
     /** For services whose calls are not scheduled. */
     public ServiceContext(
             MemberState state,
@@ -46,12 +46,14 @@ public record ServiceContext(
                 measurements,
                 passwords,
                 random,
-                KeyspaceShare.NONE);
+                CallScheduler.NONE);
     }
 
-    /** The same services as a keyspace of a scheduler. Close their {@link #share} at the end. */
+    /**
+     * The same services as a keyspace of a scheduler. Close their {@link #scheduler} at the end.
+     */
     public ServiceContext sharing(Fairness fairness, String keyspace) {
-        KeyspaceShare opened = fairness.open(keyspace, state, measurements);
+        CallScheduler opened = fairness.open(keyspace, state, measurements);
         return new ServiceContext(
                 state, cluster, threads, limits, memory, measurements, passwords, random, opened);
     }

@@ -2,9 +2,9 @@ package dev.plinth.server.clients.fair;
 
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
-import dev.plinth.server.fair.Allowances;
 import dev.plinth.server.fair.Costs;
-import dev.plinth.server.fair.Limit;
+import dev.plinth.server.fair.RateLimit;
+import dev.plinth.server.fair.RateLimiter;
 import dev.plinth.server.fair.Scheduler;
 import dev.plinth.server.observability.Counter;
 import dev.plinth.server.observability.Labeled;
@@ -22,7 +22,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.DoubleSupplier;
 
-/** The one scheduler of a process, its limits and its metrics. Any thread. */
+/** The one scheduler of a process, its rate limits and its metrics. Any thread. */
 public final class Fairness {
     /** The name of the cluster's ordinary store. */
     public static final String MAIN = "main";
@@ -35,14 +35,14 @@ public final class Fairness {
     /**
      * What the flags and the machine decide.
      *
-     * @param isOn whether calls are scheduled; the limits hold either way
+     * @param isOn whether calls are scheduled; the rate limits hold either way
      * @param threads how many threads read for clients
      * @param patienceNanos how long a write may wait for its turn
      * @param machineLoad the busy part of the processors since the last call; negative if unknown
      */
     public record Settings(
             boolean isOn,
-            List<Limit> limits,
+            List<RateLimit> limits,
             int threads,
             long patienceNanos,
             DoubleSupplier machineLoad) {}
@@ -55,7 +55,7 @@ public final class Fairness {
     final Counter delayed;
     final Counter refused;
 
-    /** The calls that wait for a limit, by keyspace and user. */
+    /** The calls that wait for a rate limit, by keyspace and user. */
     private final Map<List<String>, Integer> delays = new ConcurrentHashMap<>();
 
     /** Registers the metrics, and uses the timer once a second until that stops. */
@@ -98,14 +98,14 @@ public final class Fairness {
     }
 
     /** Gives a keyspace its share, until that is closed. */
-    public KeyspaceShare open(String name, MemberState state, Measurements measurements) {
+    public CallScheduler open(String name, MemberState state, Measurements measurements) {
         OthersWrites others = measurements.recorder().othersWrites();
         others.countBeside(state.member().nextRequestId());
-        return new ScheduledShare(
+        return new FairCallScheduler(
                 this,
                 name,
                 scheduler.open(name, () -> others.entries() * Costs.CALL + others.bytes()),
-                new Allowances(settings.limits(), name, clock::monotonicNanos),
+                new RateLimiter(settings.limits(), name, clock::monotonicNanos),
                 state);
     }
 

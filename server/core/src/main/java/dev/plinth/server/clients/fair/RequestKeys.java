@@ -13,7 +13,7 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.Client;
-import dev.plinth.server.clients.call.VitalRequests;
+import dev.plinth.server.clients.call.ExemptRequests;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.auth.AuthStore;
@@ -28,9 +28,9 @@ import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** What the keys of a request mean for its limits. A range counts with its first key. */
+/** What the keys of a request mean for its rate limits. A range counts with its first key. */
 public final class RequestKeys {
-    static final int VITAL_BYTES_MAX = VitalRequests.BYTES_MAX;
+    static final int EXEMPT_BYTES_MAX = ExemptRequests.BYTES_MAX;
 
     /** What etcd's tools read as a health check. An API server puts its prefix in front. */
     private static final ByteString HEALTH = ByteString.copyFromUtf8("health");
@@ -40,13 +40,13 @@ public final class RequestKeys {
     /** API servers agree on a compaction through this key. */
     private static final ByteString COMPACTION = ByteString.copyFromUtf8("compact_rev_key");
 
-    private static final Map<String, VitalRequests> VITAL =
+    private static final Map<String, ExemptRequests> EXEMPT =
             Map.ofEntries(
-                    vital(KVGrpc.getRangeMethod(), RequestKeys::isVital),
-                    vital(KVGrpc.getTxnMethod(), RequestKeys::isVital),
-                    vital(KVGrpc.getCompactMethod(), _ -> true),
-                    vital(HealthGrpc.getCheckMethod(), _ -> true),
-                    vital(
+                    exempt(KVGrpc.getRangeMethod(), RequestKeys::isExempt),
+                    exempt(KVGrpc.getTxnMethod(), RequestKeys::isExempt),
+                    exempt(KVGrpc.getCompactMethod(), _ -> true),
+                    exempt(HealthGrpc.getCheckMethod(), _ -> true),
+                    exempt(
                             MaintenanceGrpc.getAlarmMethod(),
                             alarm -> alarm.getAction() == AlarmRequest.AlarmAction.GET));
 
@@ -59,7 +59,7 @@ public final class RequestKeys {
     }
 
     /** Whether a request is a health check, or prepares a compaction. */
-    public static boolean isVital(Message request) {
+    public static boolean isExempt(Message request) {
         if (request instanceof RangeRequest get) {
             return get.getRangeEnd().isEmpty()
                     && (get.getKey().equals(HEALTH) || get.getKey().endsWith(BELOW_HEALTH));
@@ -70,18 +70,18 @@ public final class RequestKeys {
     }
 
     /** Returns null for a method that has no such requests. */
-    public static @Nullable VitalRequests vitalOf(MethodDescriptor<?, ?> method) {
-        return VITAL.get(method.getFullMethodName());
+    public static @Nullable ExemptRequests exemptOf(MethodDescriptor<?, ?> method) {
+        return EXEMPT.get(method.getFullMethodName());
     }
 
-    private static <Q extends Message> Map.Entry<String, VitalRequests> vital(
-            MethodDescriptor<Q, ?> method, Predicate<Q> isVital) {
+    private static <Q extends Message> Map.Entry<String, ExemptRequests> exempt(
+            MethodDescriptor<Q, ?> method, Predicate<Q> isExempt) {
         RequestDecoder<Q> decoder = RequestDecoder.of(method);
         return Map.entry(
                 method.getFullMethodName(),
                 request -> {
                     try {
-                        return isVital.test(decoder.decode(request, 0, request.length));
+                        return isExempt.test(decoder.decode(request, 0, request.length));
                     } catch (StatusRuntimeException _) {
                         return false;
                     }

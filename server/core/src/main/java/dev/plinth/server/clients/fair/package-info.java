@@ -1,4 +1,4 @@
-/** Takes the calls of clients through the process's scheduler, and through their limits. */
+/** Takes the calls of clients through the process's scheduler, and through their rate limits. */
 @NullMarked
 package dev.plinth.server.clients.fair;
 

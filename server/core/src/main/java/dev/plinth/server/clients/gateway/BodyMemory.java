@@ -68,7 +68,7 @@ final class BodyMemory {
     /** The call of the body. All methods run on the event loop. */
     interface Owner {
         /** Returns false if it has been refused or waits. {@code next} runs after a wait. */
-        boolean takesTurnFor(int bytes, Runnable next);
+        boolean takeEarlyTurnOrWait(int bytes, Runnable next);
 
         void giveUpTurn();
 
@@ -137,7 +137,8 @@ final class BodyMemory {
                         owner.admitted();
                     }
                 };
-        isWaiting = !owner.takesTurnFor(turnBytes, afterTurn) || !takesMemory(progress, owner);
+        isWaiting =
+                !owner.takeEarlyTurnOrWait(turnBytes, afterTurn) || !takesMemory(progress, owner);
         if (request != null) {
             request.received(receivedBytes);
         }

@@ -196,8 +196,8 @@ final class GatewayCall implements Exchange {
 
     private final class BodyOwner implements BodyMemory.Owner {
         @Override
-        public boolean takesTurnFor(int bytes, Runnable next) {
-            return !takesTurn || started().takesTurnFor(bytes, next);
+        public boolean takeEarlyTurnOrWait(int bytes, Runnable next) {
+            return !takesTurn || started().takeEarlyTurnOrWait(bytes, next);
         }
 
         @Override

@@ -109,16 +109,16 @@ public final class LocalCall extends Call {
         return requests.isEmpty() && wanted.get() > 0;
     }
 
-    /** See {@link Receiver#takesTurnFor}. */
-    public boolean takesTurnFor(int length, Runnable next) {
+    /** See {@link Receiver#takeEarlyTurnOrWait}. */
+    public boolean takeEarlyTurnOrWait(int length, Runnable next) {
         return !(ChargedCall.unwrap(listener) instanceof Receiver receiver)
-                || receiver.takesTurnFor(length, next);
+                || receiver.takeEarlyTurnOrWait(length, next);
     }
 
     /** Gives that turn back before the request is sent. The call then takes another one. */
     public void giveUpTurn() {
         if (ChargedCall.unwrap(listener) instanceof Receiver receiver) {
-            receiver.leave(/* isMeasured= */ false);
+            receiver.endTurn(/* isMeasured= */ false);
         }
     }
 

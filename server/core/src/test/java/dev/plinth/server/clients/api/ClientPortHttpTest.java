@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
-import dev.plinth.server.clients.call.ColdMark;
+import dev.plinth.server.clients.call.WarmUpStatus;
 import dev.plinth.server.testing.FakeMember;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -141,11 +141,11 @@ final class ClientPortHttpTest extends OpenClientPort {
         for (String path : List.of("/readyz", "/livez", "/livez?prefer_warm", "/health")) {
             assertThat(send("GET", path, "").statusCode()).as(path).isEqualTo(200);
         }
-        assertThat(ColdMark.isIn(status())).isTrue();
+        assertThat(WarmUpStatus.isIn(status())).isTrue();
         member.cold = false;
         assertThat(send("GET", "/readyz/warm", "").statusCode()).isEqualTo(200);
         assertThat(send("GET", "/readyz?prefer_warm", "").statusCode()).isEqualTo(200);
-        assertThat(ColdMark.isIn(status())).isFalse();
+        assertThat(WarmUpStatus.isIn(status())).isFalse();
     }
 
     private StatusResponse status() {

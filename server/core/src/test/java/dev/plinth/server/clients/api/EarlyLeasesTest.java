@@ -27,7 +27,7 @@ final class EarlyLeasesTest {
 
     private ServiceSurroundings around;
     private Lessor lessor;
-    private OwnLeases leases;
+    private LocalLeases leases;
 
     @BeforeEach
     void start(@TempDir Path folder) {
@@ -35,7 +35,7 @@ final class EarlyLeasesTest {
         lessor = around.store.lessor();
         lessor.promote(TERM, 0, 0);
         lessor.grant(LEASE, 100, 0);
-        leases = new OwnLeases(around.member, lessor, 1 << 20, Runnable::run, TestClock.STOPPED);
+        leases = new LocalLeases(around.member, lessor, 1 << 20, Runnable::run, TestClock.STOPPED);
         around.member.catchUp =
                 () -> {
                     while (!uncommitted.isEmpty()) {

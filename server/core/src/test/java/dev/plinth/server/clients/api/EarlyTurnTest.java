@@ -74,7 +74,7 @@ final class EarlyTurnTest {
                                     null,
                                     Runnable::run,
                                     new Deaf());
-            assertThat(call.takesTurnFor(1 << 20, () -> {})).isFalse();
+            assertThat(call.takeEarlyTurnOrWait(1 << 20, () -> {})).isFalse();
         }
     }
 }

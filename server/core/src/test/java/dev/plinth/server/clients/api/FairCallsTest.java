@@ -33,7 +33,7 @@ import dev.plinth.server.clients.http.CollectedResponse;
 import dev.plinth.server.clients.http.Exchange;
 import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.clients.status.StatusEndpoints;
-import dev.plinth.server.fair.LimitSyntax;
+import dev.plinth.server.fair.RateLimitSyntax;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.observability.TextForm;
 import dev.plinth.server.rpc.Call;
@@ -107,7 +107,8 @@ final class FairCallsTest {
     private void start(boolean isOn, String limits) {
         around = new ServiceSurroundings(folder, memory, pool::add);
         Fairness.Settings settings =
-                new Fairness.Settings(isOn, LimitSyntax.parse(limits), 2, Long.MAX_VALUE, () -> 1);
+                new Fairness.Settings(
+                        isOn, RateLimitSyntax.parse(limits), 2, Long.MAX_VALUE, () -> 1);
         fairness = new Fairness(settings, timer, TestClock.ofNanos(() -> nowNanos), around.metrics);
         context = around.context.sharing(fairness, "shop");
         methods =
@@ -243,7 +244,7 @@ final class FairCallsTest {
         start(true, "");
         flood();
         FakeCall waiting = put(hog, "k", LARGE);
-        context.share().close();
+        context.scheduler().close();
         assertThat(waiting.end().getDescription()).isEqualTo("etcdserver: server stopped");
         assertThat(fairness.load()).as("a stopped log may never respond").isZero();
     }
@@ -457,7 +458,7 @@ final class FairCallsTest {
         assertThat(memory.chargedBytes(Use.REQUESTS)).isEqualTo(first.length());
         switch (fate) {
             case "aborted" -> exchange.aborted();
-            case "dropped" -> context.share().close();
+            case "dropped" -> context.scheduler().close();
             default -> {
                 finishAll();
                 assertThat(exchange.hasRoom()).isTrue();

@@ -113,7 +113,9 @@ final class LateTokenTest {
         FakeCall call = new FakeCall(WatchGrpc.getWatchMethod(), headers);
         call.start(
                 new WatchHandler(
-                        around.context, new LeaderWatch(member, QuietLog.create()), around.callers),
+                        around.context,
+                        new LeaderMonitor(member, QuietLog.create()),
+                        around.callers),
                 WatchRequest.newBuilder()
                         .setCreateRequest(
                                 WatchCreateRequest.newBuilder()

@@ -20,12 +20,12 @@ import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.call.TurnTaker;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.fair.CallScheduler;
 import dev.plinth.server.clients.fair.Fairness;
-import dev.plinth.server.clients.fair.KeyspaceShare;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.fair.Lane;
-import dev.plinth.server.fair.LimitSyntax;
-import dev.plinth.server.fair.Party;
+import dev.plinth.server.fair.Flow;
+import dev.plinth.server.fair.RateLimitSyntax;
+import dev.plinth.server.fair.Resource;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Meter;
@@ -86,7 +86,7 @@ final class LongLeaseCallsTest {
     private ServiceSurroundings around;
     private Lessor lessor;
     private MethodTable methods;
-    private KeyspaceShare share = KeyspaceShare.NONE;
+    private CallScheduler scheduler = CallScheduler.NONE;
 
     /** What a keyspace's stop does to a task that waits. */
     private static void drop(Runnable task) {
@@ -140,7 +140,7 @@ final class LongLeaseCallsTest {
                         usual.measurements(),
                         usual.passwords(),
                         usual.random(),
-                        share);
+                        scheduler);
         methods =
                 new MethodTable(
                         new Services(context, false).methods(_ -> Meter.NONE),
@@ -196,30 +196,31 @@ final class LongLeaseCallsTest {
 
     @Test
     void onlyListsTakeATurnAmongTheReads() {
-        List<Lane> lanes = new ArrayList<>();
+        List<Resource> resources = new ArrayList<>();
         Fairness.Settings settings =
-                new Fairness.Settings(true, LimitSyntax.parse(""), 2, Long.MAX_VALUE, () -> 1);
+                new Fairness.Settings(true, RateLimitSyntax.parse(""), 2, Long.MAX_VALUE, () -> 1);
         Fairness fairness = new Fairness(settings, around.timer, TestClock.STOPPED, around.metrics);
-        KeyspaceShare real = around.context.sharing(fairness, "shop").share();
-        share =
-                new KeyspaceShare() {
+        CallScheduler real = around.context.sharing(fairness, "shop").scheduler();
+        scheduler =
+                new CallScheduler() {
                     @Override
-                    public @Nullable Party partyOf(Call call) {
-                        return real.partyOf(call);
+                    public @Nullable Flow flowOf(Call call) {
+                        return real.flowOf(call);
                     }
 
                     @Override
-                    public boolean takeTurn(TurnTaker call, Party party, Lane lane, long cost) {
-                        lanes.add(lane);
-                        return real.takeTurn(call, party, lane, cost);
+                    public boolean takeTurnOrWait(
+                            TurnTaker call, Flow flow, Resource resource, long cost) {
+                        resources.add(resource);
+                        return real.takeTurnOrWait(call, flow, resource, cost);
                     }
                 };
         serve();
         var _ = timeToLive(false);
-        assertThat(lanes).isEmpty();
+        assertThat(resources).isEmpty();
         var _ = timeToLive(true);
         var _ = call(LeaseGrpc.getLeaseLeasesMethod(), LeaseLeasesRequest.newBuilder());
-        assertThat(lanes).containsExactly(Lane.READS, Lane.READS);
+        assertThat(resources).containsExactly(Resource.READS, Resource.READS);
         assertThat(sentOnPool).containsExactly(false, true, true);
     }
 
@@ -262,8 +263,8 @@ final class LongLeaseCallsTest {
     @Test
     void leaderEncodesKeysForAFollowerOnThePool() {
         lessor.promote(1, 0, 0);
-        OwnLeases own =
-                new OwnLeases(
+        LocalLeases own =
+                new LocalLeases(
                         around.member, lessor, 1 << 20, Runnable::run, pool, TestClock.STOPPED);
         assertThat(own.timeToLive(LEASE, true, _ -> isOnPool)).isCompletedWithValue(true);
         assertThat(own.timeToLive(LEASE, false, _ -> isOnPool)).isCompletedWithValue(false);
@@ -306,8 +307,8 @@ final class LongLeaseCallsTest {
     void leaderRefusesListsBeyondItsLimitAndEndsDroppedOnes() {
         lessor.promote(1, 0, 0);
         List<Runnable> queued = new ArrayList<>();
-        OwnLeases own =
-                new OwnLeases(
+        LocalLeases own =
+                new LocalLeases(
                         around.member,
                         lessor,
                         1 << 20,

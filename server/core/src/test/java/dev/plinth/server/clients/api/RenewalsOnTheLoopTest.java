@@ -36,7 +36,7 @@ final class RenewalsOnTheLoopTest {
     @TempDir private Path folder;
     private ServiceSurroundings around;
     private Lessor lessor;
-    private OwnLeases leases;
+    private LocalLeases leases;
 
     @BeforeEach
     void start() {
@@ -44,7 +44,7 @@ final class RenewalsOnTheLoopTest {
         lessor = around.store.lessor();
         lessor.promote(3, 0, 0);
         lessor.grant(LEASE, 100, 0);
-        leases = new OwnLeases(around.member, lessor, 1 << 20, pool::add, TestClock.STOPPED);
+        leases = new LocalLeases(around.member, lessor, 1 << 20, pool::add, TestClock.STOPPED);
     }
 
     @AfterEach

@@ -200,7 +200,7 @@ public final class ServiceSurroundings implements AutoCloseable {
     }
 
     public WatchHandler newWatchHandler() {
-        return new WatchHandler(context, new LeaderWatch(member, QuietLog.create()), callers);
+        return new WatchHandler(context, new LeaderMonitor(member, QuietLog.create()), callers);
     }
 
     /** Runs the watch hub and the tasks that wait for a thread, until neither has work left. */

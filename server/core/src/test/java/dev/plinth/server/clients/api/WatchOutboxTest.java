@@ -8,7 +8,7 @@ import dev.plinth.mvcc.watch.SomeEvents;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.fair.DeliveryTurn;
+import dev.plinth.server.clients.fair.DeliveryJob;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
@@ -32,7 +32,7 @@ class WatchOutboxTest {
                     null,
                     1 << 20,
                     Runnable::run,
-                    new DeliveryTurn(pool::add, null),
+                    new DeliveryJob(pool::add, null),
                     new MemoryBudget(BUDGET_BYTES),
                     /* isTenant= */ false,
                     QuietLog.create(),

@@ -77,7 +77,7 @@ final class UnreadResponsesTest {
         refused.unary.fail(Status.RESOURCE_EXHAUSTED);
         refused.unary.ended();
         // Like a long list, which is counted before it waits for a thread.
-        refused.unary.holds(2 * RESPONSE_BYTES);
+        refused.unary.countUnread(2 * RESPONSE_BYTES);
         refused.answer();
         assertThat(responses.isFull()).isFalse();
     }
@@ -126,7 +126,7 @@ final class UnreadResponsesTest {
                                 null,
                                 null,
                                 responses,
-                                new Seat(),
+                                new FlowCache(),
                                 new AtomicLong()));
         final UnaryCall unary = call.unary();
 

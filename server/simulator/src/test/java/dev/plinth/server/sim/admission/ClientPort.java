@@ -5,7 +5,7 @@ import dev.plinth.server.clients.api.Services;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.Client;
-import dev.plinth.server.clients.call.Seat;
+import dev.plinth.server.clients.call.FlowCache;
 import dev.plinth.server.clients.call.UnreadResponses;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.Fairness;
@@ -111,7 +111,7 @@ final class ClientPort {
                         null,
                         null,
                         new UnreadResponses(memory.limitBytes() / UNREAD_BUDGET_PARTS),
-                        new Seat(),
+                        new FlowCache(),
                         new AtomicLong());
         clients.add(client);
         return new Connection(this, client, new AtomicLong());

@@ -6,7 +6,7 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.extension.OpenedMember;
-import dev.plinth.server.clients.api.OwnLeases;
+import dev.plinth.server.clients.api.LocalLeases;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.sim.LogRecord;
@@ -79,7 +79,7 @@ final class ReplicaSlot implements StoreSlot {
                                 world.time,
                                 machine.clock(),
                                 world.options),
-                        new OwnLeases(
+                        new LocalLeases(
                                 opened.consensus().member(),
                                 lessor(),
                                 REQUEST_BYTES_MAX,

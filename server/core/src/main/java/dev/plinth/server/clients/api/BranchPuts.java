@@ -1,0 +1,106 @@
+package dev.plinth.server.clients.api;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.server.state.apply.RangeQueries;
+import dev.plinth.server.state.apply.RangeSize;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The puts in a branch of a transaction, whose pairs its ranges may return although the store does
+ * not have them yet. It ignores the order of the operations, and takes both branches of nested
+ * transactions. The first range sorts the puts, and each one takes logarithmic time. One thread.
+ */
+final class BranchPuts {
+    /** The sizes of some pairs. */
+    private record Sum(long keyBytes, long valueBytes) {
+        static final Sum NONE = new Sum(0, 0);
+
+        long bytes(RangeRequest range) {
+            return keyBytes + (range.getKeysOnly() ? 0 : valueBytes);
+        }
+    }
+
+    private final List<RequestOp> branch;
+
+    /** For each key, the sum of all pairs up to and including it. */
+    private @Nullable NavigableMap<ByteString, Sum> sums;
+
+    private Sum largest = Sum.NONE;
+
+    private BranchPuts(List<RequestOp> branch) {
+        this.branch = branch;
+    }
+
+    /** Null for the usual branch, which is too short to read what it writes. */
+    static @Nullable BranchPuts of(List<RequestOp> branch) {
+        boolean isShort =
+                branch.isEmpty() || (branch.size() == 1 && !branch.get(0).hasRequestTxn());
+        return isShort ? null : new BranchPuts(branch);
+    }
+
+    /** The most that these puts add to the memory for a range's response. */
+    long returnedBytes(RangeRequest range) {
+        if (range.getCountOnly() || range.getRevision() > 0) {
+            return 0;
+        }
+        NavigableMap<ByteString, Sum> all = sums();
+        byte[] end = RangeQueries.end(range.getRangeEnd());
+        Map.Entry<ByteString, Sum> last;
+        if (end == null) {
+            last = all.floorEntry(range.getKey());
+        } else {
+            last = end.length == 0 ? all.lastEntry() : all.lowerEntry(range.getRangeEnd());
+        }
+        long covered = bytes(last, range) - bytes(all.lowerEntry(range.getKey()), range);
+        long pairs = range.getLimit() > 0 ? Math.min(range.getLimit(), all.size()) : all.size();
+        return Math.clamp(covered, 0, pairs * largest.bytes(range));
+    }
+
+    private static long bytes(Map.@Nullable Entry<ByteString, Sum> upTo, RangeRequest range) {
+        return upTo == null ? 0 : upTo.getValue().bytes(range);
+    }
+
+    private NavigableMap<ByteString, Sum> sums() {
+        if (sums != null) {
+            return sums;
+        }
+        NavigableMap<ByteString, Sum> all =
+                new TreeMap<>(ByteString.unsignedLexicographicalComparator());
+        collect(branch, all);
+        Sum sum = Sum.NONE;
+        for (Map.Entry<ByteString, Sum> entry : all.entrySet()) {
+            Sum pair = entry.getValue();
+            largest = max(largest, pair);
+            sum = new Sum(sum.keyBytes() + pair.keyBytes(), sum.valueBytes() + pair.valueBytes());
+            entry.setValue(sum);
+        }
+        sums = all;
+        return all;
+    }
+
+    private static void collect(List<RequestOp> ops, Map<ByteString, Sum> pairs) {
+        for (RequestOp op : ops) {
+            if (op.hasRequestPut()) {
+                PutRequest put = op.getRequestPut();
+                long keyBytes = (long) put.getKey().size() + RangeSize.DECODED_BYTES;
+                pairs.merge(
+                        put.getKey(), new Sum(keyBytes, put.getValue().size()), BranchPuts::max);
+            } else if (op.hasRequestTxn()) {
+                collect(op.getRequestTxn().getSuccessList(), pairs);
+                collect(op.getRequestTxn().getFailureList(), pairs);
+            }
+        }
+    }
+
+    private static Sum max(Sum a, Sum b) {
+        return new Sum(
+                Math.max(a.keyBytes(), b.keyBytes()), Math.max(a.valueBytes(), b.valueBytes()));
+    }
+}

@@ -1,0 +1,62 @@
+package dev.plinth.server.clients.api;
+
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.replication.member.LocalMember;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Ends streams that require a leader when there has been none for a while.
+ *
+ * <p>It checks once per election timeout. If a leader is overdue at three checks in a row, it ends
+ * all these streams.
+ */
+public final class LeaderMonitor {
+    private static final int LOOKS_WITHOUT_LEADER_MAX = 3;
+
+    private final LocalMember member;
+    private final Log log;
+    private final Set<Runnable> streams = ConcurrentHashMap.newKeySet();
+    private int looksWithoutLeader;
+
+    public LeaderMonitor(LocalMember member, Log log) {
+        this.log = log;
+        this.member = member;
+    }
+
+    /** The delay is fixed, so that looks missed during a pause are not made up for at once. */
+    public Future<?> start(ScheduledExecutorService timer, long electionTimeoutNanos) {
+        looksWithoutLeader = 0;
+        return timer.scheduleWithFixedDelay(
+                this::look, electionTimeoutNanos, electionTimeoutNanos, TimeUnit.NANOSECONDS);
+    }
+
+    /** Adds a stream. The returned action removes it. */
+    public Runnable join(Runnable noLeader) {
+        streams.add(noLeader);
+        return () -> streams.remove(noLeader);
+    }
+
+    void look() {
+        if (member.expectsLeader()) {
+            looksWithoutLeader = 0;
+            return;
+        }
+        looksWithoutLeader++;
+        if (looksWithoutLeader >= LOOKS_WITHOUT_LEADER_MAX) {
+            streams.forEach(this::end);
+        }
+    }
+
+    /** An error of one stream must neither affect the others nor end the checks. */
+    private void end(Runnable stream) {
+        try {
+            stream.run();
+        } catch (RuntimeException fault) {
+            log.error("cannot end a stream that requires a leader", fault);
+        }
+    }
+}

@@ -1,0 +1,127 @@
+package dev.plinth.server.clients.api;
+
+import dev.plinth.server.clients.call.TurnTaker;
+import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.clients.fair.CallScheduler;
+import dev.plinth.server.fair.Flow;
+import dev.plinth.server.fair.Resource;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A call that asks about leases. Each of its long steps runs on the read pool, in a turn of its
+ * own. So it holds no turn while it waits for the log, the leader, memory or its client. One step
+ * at a time.
+ */
+final class LeaseQuery {
+    interface Step {
+        void run() throws RefusedException;
+    }
+
+    final UnaryCall unary;
+    private final CallScheduler scheduler;
+    private final @Nullable Flow flow;
+    private final Executor reads;
+    private volatile @Nullable Turn turn;
+    private volatile @Nullable CompletionStage<?> forwarded;
+    private volatile boolean hasEnded;
+
+    /** Not for the raft or apply loop; see {@link CallScheduler#flowOf}. */
+    static LeaseQuery of(UnaryCall call, CallScheduler scheduler, Executor reads) {
+        LeaseQuery question = new LeaseQuery(call, scheduler, reads);
+        call.whenEnded(question::ended);
+        return question;
+    }
+
+    private LeaseQuery(UnaryCall unary, CallScheduler scheduler, Executor reads) {
+        this.unary = unary;
+        this.scheduler = scheduler;
+        this.flow = scheduler.flowOf(unary.call());
+        this.reads = reads;
+    }
+
+    /** Runs a step on the pool, once it is the caller's turn. */
+    void inTurn(long cost, Step step) {
+        Turn own = new Turn(step);
+        turn = own;
+        if (hasEnded) {
+            return;
+        }
+        if (flow == null || scheduler.takeTurnOrWait(own, flow, Resource.READS, cost)) {
+            own.resumeAfterWait();
+        }
+    }
+
+    /**
+     * Gets the memory for the response. Returns false if the call was refused, or if it waits for
+     * memory or for its client. Then {@code retry} runs later.
+     */
+    boolean reserve(long bytes, Runnable retry) {
+        return !(unary.isClientBehind() && unary.putOff(retry)) && unary.reserve(bytes, retry);
+    }
+
+    /** Cancels a request to the leader when the call ends, so that no queue keeps the call. */
+    void awaits(CompletionStage<?> request) {
+        forwarded = request;
+        if (hasEnded) {
+            ended();
+        }
+    }
+
+    private void ended() {
+        hasEnded = true;
+        Turn latest = turn;
+        if (latest != null) {
+            latest.ended();
+        }
+        CompletionStage<?> request = forwarded;
+        if (request != null) {
+            request.toCompletableFuture().cancel(false);
+        }
+    }
+
+    private final class Turn extends TurnTaker {
+        private final Step step;
+
+        Turn(Step step) {
+            super(unary.call());
+            this.step = step;
+        }
+
+        @Override
+        public void message(byte[] array, int offset, int length) {
+            throw new IllegalStateException("only the call itself gets messages");
+        }
+
+        @Override
+        public void refuse(RefusedException reason) {
+            unary.refuse(reason);
+        }
+
+        @Override
+        protected void resumeAfterWait() {
+            try {
+                unary.runOn(reads, this::run);
+            } catch (RejectedExecutionException stopped) {
+                endTurn(/* isMeasured= */ false);
+                unary.failWith(stopped);
+            }
+        }
+
+        private void run() {
+            try {
+                if (!hasEnded) {
+                    step.run();
+                }
+            } catch (RefusedException | RuntimeException | Error fault) {
+                unary.failWith(fault);
+            } finally {
+                // A step that only began to wait says nothing about the machine's speed.
+                endTurn(/* isMeasured= */ !unary.isAwaited());
+            }
+        }
+    }
+}

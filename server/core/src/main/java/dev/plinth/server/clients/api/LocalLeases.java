@@ -1,0 +1,157 @@
+package dev.plinth.server.clients.api;
+
+import dev.plinth.mvcc.lease.LeaseTimeToLive;
+import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.LeaseCalls;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.walio.io.Clock;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.function.Function;
+
+/** This member's own leases, for use while it is the leader. */
+public final class LocalLeases implements LeaseCalls {
+    /**
+     * Enough for four followers. Their own limits do not bound the queue, because a list stays in
+     * it when their attempt times out. They try again after a refusal.
+     */
+    private static final int PENDING_LISTS_MAX = 16;
+
+    private final Semaphore pendingLists = new Semaphore(PENDING_LISTS_MAX);
+    private final LocalMember member;
+    private final Lessor lessor;
+    private final LeaseRenewal renewal;
+    private final Executor reads;
+    private final Clock clock;
+
+    /** For a member that has no event loops to protect. It lists keys on the calling thread. */
+    public LocalLeases(
+            LocalMember member,
+            Lessor lessor,
+            int requestBytesMax,
+            Executor background,
+            Clock clock) {
+        this(member, lessor, requestBytesMax, background, Runnable::run, clock);
+    }
+
+    /**
+     * @param requestBytesMax maximum size of a proposal
+     * @param background continues requests that had to wait
+     * @param reads lists the keys of a lease
+     */
+    public LocalLeases(
+            LocalMember member,
+            Lessor lessor,
+            int requestBytesMax,
+            Executor background,
+            Executor reads,
+            Clock clock) {
+        this.member = member;
+        this.reads = reads;
+        this.lessor = lessor;
+        this.clock = clock;
+        this.renewal =
+                new LeaseRenewal(
+                        member,
+                        lessor,
+                        new Proposer(member, requestBytesMax, MemoryBudget.unbounded()),
+                        background,
+                        clock);
+    }
+
+    @Override
+    public CompletionStage<Long> renew(long id) {
+        CompletableFuture<Long> renewed = new CompletableFuture<>();
+        renewal.renew(
+                id,
+                new LeaseRenewal.Result() {
+                    @Override
+                    public void renewed(long ttlSeconds) {
+                        if (ttlSeconds == 0) {
+                            failed(RefusedException.of(EtcdError.LEASE_NOT_FOUND));
+                        } else {
+                            renewed.complete(ttlSeconds);
+                        }
+                    }
+
+                    @Override
+                    public void failed(RefusedException reason) {
+                        renewed.completeExceptionally(reason);
+                    }
+                });
+        return renewed;
+    }
+
+    @Override
+    public CompletionStage<LeaseTimeToLive> timeToLive(long id, boolean withKeys) {
+        return timeToLive(id, withKeys, found -> found);
+    }
+
+    @Override
+    public <T> CompletionStage<T> timeToLive(
+            long id, boolean withKeys, Function<LeaseTimeToLive, T> convert) {
+        CompletableFuture<T> result = new CompletableFuture<>();
+        Runnable find =
+                () -> {
+                    try {
+                        result.complete(convert.apply(find(id, withKeys)));
+                    } catch (RefusedException reason) {
+                        result.completeExceptionally(reason);
+                    }
+                };
+        EarlyCommits.awaitTimeToLive(
+                id,
+                withKeys,
+                member,
+                lessor,
+                Barrier.of(
+                        withKeys ? () -> onPool(find, result) : find,
+                        result::completeExceptionally));
+        return result;
+    }
+
+    private void onPool(Runnable work, CompletableFuture<?> result) {
+        if (!pendingLists.tryAcquire()) {
+            result.completeExceptionally(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
+            return;
+        }
+        // A future, because a pool that stops cancels those which it drops.
+        FutureTask<Boolean> task =
+                new FutureTask<>(work, true) {
+                    @Override
+                    protected void done() {
+                        pendingLists.release();
+                        if (isCancelled()) {
+                            result.completeExceptionally(RefusedException.of(EtcdError.STOPPED));
+                        } else if (state() == State.FAILED) {
+                            result.completeExceptionally(RefusedException.of(exceptionNow()));
+                        }
+                    }
+                };
+        try {
+            reads.execute(task);
+        } catch (RejectedExecutionException _) {
+            task.cancel(false);
+        }
+    }
+
+    private LeaseTimeToLive find(long id, boolean withKeys) throws RefusedException {
+        LeaseTimeToLive found = lessor.timeToLive(id, withKeys, clock.monotonicNanos());
+        if (found == null) {
+            throw RefusedException.of(EtcdError.LEASE_NOT_FOUND);
+        }
+        if (!lessor.isPrimary()) {
+            // Lease times are only tracked on the leader, so the caller must ask the new one.
+            throw RefusedException.of(EtcdError.NOT_LEADER);
+        }
+        return found;
+    }
+}

@@ -1,0 +1,59 @@
+package dev.plinth.server.clients.fair;
+
+import dev.plinth.server.fair.Costs;
+import dev.plinth.server.fair.Flow;
+import dev.plinth.server.fair.Job;
+import dev.plinth.server.fair.Resource;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A watch stream's way to the threads that send events, for one task at a time. The task must not
+ * wait for its client, and must {@link #endTurn} before the next one is added.
+ */
+public final class DeliveryJob extends Job {
+    private final Executor pool;
+    private @Nullable Flow flow;
+    private Runnable task = () -> {};
+
+    /**
+     * @param flow null if calls are not scheduled
+     */
+    public DeliveryJob(Executor pool, @Nullable Flow flow) {
+        this.pool = pool;
+        this.flow = flow;
+    }
+
+    /**
+     * Runs a task on the pool when it is the stream's turn. Quick enough for the apply loop.
+     *
+     * @param bytes of the events that it will send; without any, it needs no turn
+     */
+    public void execute(Runnable sending, long bytes) {
+        task = sending;
+        if (flow != null && bytes > 0) {
+            flow = flow.renewed();
+            long cost = Costs.SHORT_CALL + Costs.ofSent(bytes);
+            if (requestTurn(flow, Resource.DELIVERIES, cost, /* isExempt= */ false)
+                    == Outcome.QUEUED) {
+                return;
+            }
+        }
+        started();
+    }
+
+    @Override
+    protected void started() {
+        try {
+            pool.execute(task);
+        } catch (RejectedExecutionException _) {
+            // The keyspace is stopping. That ends its streams, and writes its jobs off.
+        }
+    }
+
+    @Override
+    protected void dropped(boolean isTimeout) {
+        started();
+    }
+}

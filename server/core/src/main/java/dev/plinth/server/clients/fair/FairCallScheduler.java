@@ -1,0 +1,235 @@
+package dev.plinth.server.clients.fair;
+
+import com.google.protobuf.Message;
+import dev.plinth.server.clients.activity.Origin;
+import dev.plinth.server.clients.budget.ArrivingRequest;
+import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.call.TurnTaker;
+import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.fair.Costs;
+import dev.plinth.server.fair.Flow;
+import dev.plinth.server.fair.RateLimiter;
+import dev.plinth.server.fair.RateLimiter.BucketKey;
+import dev.plinth.server.fair.Resource;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.auth.RequestRights;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.List;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** The share of one store in a {@link Fairness}. */
+final class FairCallScheduler implements CallScheduler {
+    /** A call that would have to wait longer for its rate limit is refused. */
+    private static final long DELAY_NANOS_MAX = 1_000_000_000;
+
+    private final Fairness fairness;
+    private final String name;
+    private final Flow keyspace;
+    private final RateLimiter limiter;
+    private final AuthStore auth;
+    private final RequestKeys keys;
+    private final boolean isOn;
+
+    /** What the requests that wait for a rate limit hold of the memory budget. */
+    private final AtomicLong delayedBytes = new AtomicLong();
+
+    FairCallScheduler(
+            Fairness fairness, String name, Flow keyspace, RateLimiter limiter, MemberState state) {
+        this.fairness = fairness;
+        this.name = name;
+        this.keyspace = keyspace;
+        this.limiter = limiter;
+        this.auth = state.auth();
+        this.keys = new RequestKeys(auth, new RequestRights(auth, state.lessor()));
+        this.isOn = fairness.settings.isOn();
+    }
+
+    @Override
+    public Fairness fairness() {
+        return fairness;
+    }
+
+    @Override
+    public boolean isContended() {
+        return fairness.scheduler.isContended();
+    }
+
+    @Override
+    public @Nullable Flow flowOf(Call call) {
+        return isOn ? find(call) : null;
+    }
+
+    private Flow find(Call call) {
+        Client client = Client.of(call);
+        String token = auth.isEnabled() ? Callers.token(call.headers()) : null;
+        Flow known = client.flowCache().flowFor(token);
+        if (known != null && known.isCurrentIn(keyspace)) {
+            return known;
+        }
+        String user = token == null ? "" : Callers.userOf(auth, call);
+        Origin origin = client.origin();
+        // All connections of a Unix socket have the same origin.
+        boolean isUnix = origin.port() == 0 && client.address() != null;
+        Flow flow =
+                keyspace.connection(
+                        user.isEmpty() ? origin.certificate() : user,
+                        isUnix ? client.flowCache() : origin);
+        // This member may get to know the token later.
+        if (token == null || !user.isEmpty()) {
+            client.flowCache().remember(token, flow);
+        }
+        return flow;
+    }
+
+    @Override
+    public boolean takeTurnOrWait(TurnTaker call, Flow flow, Resource resource, long cost) {
+        return counted(call.takeTurnOrWait(flow, resource, cost, /* isExempt= */ false));
+    }
+
+    private boolean counted(boolean passes) {
+        if (!passes) {
+            fairness.queued.increment();
+        }
+        return passes;
+    }
+
+    @Override
+    public boolean admitShortOrWait(TurnTaker call, Flow flow, long cost, boolean isExempt) {
+        long due = flow.addShortCall(cost);
+        return due == 0 || counted(new ShortCallBatch(call).startOrWait(flow, due, isExempt));
+    }
+
+    @Override
+    public boolean admitOrWait(UnaryCall call) {
+        SchedulingClass kind = SchedulingClass.of(call.call().method());
+        if (kind.isLimited && hasLimits() && !call.hasPassedLimits()) {
+            // These requests are short, and have no keys.
+            List<BucketKey> bucketKeys = limiter.bucketKeys(find(call.call()).user(), _ -> false);
+            if (!passOrWait(call, bucketKeys, call.requestBytes(), Long.MAX_VALUE)) {
+                return false;
+            }
+        }
+        Flow flow = flowOf(call.call());
+        if (flow == null || call.hasAskedForTurn()) {
+            return true;
+        }
+        call.asksForTurn();
+        long cost = kind.cost + call.requestBytes();
+        return kind.resource == Resource.SOCKETS
+                ? admitShortOrWait(call, flow, cost, kind.isExempt)
+                : counted(call.takeTurnOrWait(flow, kind.resource, cost, kind.isExempt));
+    }
+
+    @Override
+    public Runnable awaitPiece(Call call, long bytes) throws InterruptedException {
+        Flow flow = flowOf(call);
+        return flow == null ? () -> {} : new PieceJob().await(flow, Costs.ofRead(bytes, 0));
+    }
+
+    @Override
+    public boolean hasLimits() {
+        return !limiter.isEmpty();
+    }
+
+    @Override
+    public boolean passLimitsOrWait(
+            TurnTaker call, Supplier<? extends Message> request, int bytes, long bytesHeldMax) {
+        return passOrWait(call, bucketKeys(call.call(), request, bytes), bytes, bytesHeldMax);
+    }
+
+    private List<BucketKey> bucketKeys(Call call, Supplier<? extends Message> request, int bytes) {
+        if (bytes <= RequestKeys.EXEMPT_BYTES_MAX && RequestKeys.isExempt(request.get())) {
+            return List.of();
+        }
+        return limiter.bucketKeys(
+                find(call).user(), prefix -> keys.mayUseKeyBelow(call, request.get(), prefix));
+    }
+
+    private boolean passOrWait(
+            TurnTaker call, List<BucketKey> bucketKeys, int bytes, long bytesHeldMax) {
+        if (bucketKeys.isEmpty()) {
+            return true;
+        }
+        long held = bytes > ArrivingRequest.SMALL_BYTES ? bytes : 0;
+        boolean mayWait = held == 0 || delayedBytes.get() < bytesHeldMax;
+        long nanos = admit(bucketKeys, bytes, mayWait ? call.call().nanosLeft() : 0);
+        if (nanos == RateLimiter.REFUSED) {
+            call.refuse(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
+            return false;
+        }
+        if (call instanceof UnaryCall unary) {
+            unary.countResponseWith(sent -> limiter.sent(bucketKeys, sent));
+        }
+        if (nanos > 0) {
+            delay(call, nanos, held);
+        }
+        return nanos == 0;
+    }
+
+    private long admit(List<BucketKey> bucketKeys, long bytes, long nanosLeft) {
+        long nanos = limiter.admit(bucketKeys, bytes, Math.min(DELAY_NANOS_MAX, nanosLeft));
+        if (nanos != 0) {
+            (nanos == RateLimiter.REFUSED ? fairness.refused : fairness.delayed).increment();
+        }
+        return nanos;
+    }
+
+    private void delay(TurnTaker call, long nanos, long heldBytes) {
+        String user = find(call.call()).user();
+        call.endTurn(/* isMeasured= */ false);
+        call.suspend();
+        call.pin();
+        delayedBytes.addAndGet(heldBytes);
+        fairness.countDelay(name, user, 1);
+        Runnable end =
+                () -> {
+                    delayedBytes.addAndGet(-heldBytes);
+                    fairness.countDelay(name, user, -1);
+                    call.resumeLater();
+                    call.unpin();
+                };
+        try {
+            var _ = fairness.timer.schedule(end, nanos, TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException _) {
+            call.unpin();
+            call.refuse(RefusedException.of(EtcdError.STOPPED));
+        }
+    }
+
+    @Override
+    public LongConsumer awaitLimits(Call call, Message request)
+            throws RefusedException, InterruptedException {
+        int bytes = request.getSerializedSize();
+        List<BucketKey> bucketKeys =
+                hasLimits() ? bucketKeys(call, () -> request, bytes) : List.of();
+        if (bucketKeys.isEmpty()) {
+            return _ -> {};
+        }
+        long nanos = admit(bucketKeys, bytes, call.nanosLeft());
+        if (nanos == RateLimiter.REFUSED) {
+            throw RefusedException.of(EtcdError.TOO_MANY_REQUESTS);
+        }
+        String user = find(call).user();
+        fairness.countDelay(name, user, 1);
+        try {
+            TimeUnit.NANOSECONDS.sleep(nanos);
+        } finally {
+            fairness.countDelay(name, user, -1);
+        }
+        return sent -> limiter.sent(bucketKeys, sent);
+    }
+
+    @Override
+    public void close() {
+        fairness.scheduler.close(keyspace);
+    }
+}

@@ -1,0 +1,37 @@
+package dev.plinth.server.clients.fair;
+
+import dev.plinth.server.fair.Flow;
+import dev.plinth.server.fair.Job;
+import dev.plinth.server.fair.Resource;
+import java.util.concurrent.CountDownLatch;
+
+/**
+ * The job for one part of a long response. No job runs between the parts, where the client sets the
+ * pace. A response that has begun is never refused.
+ */
+final class PieceJob extends Job {
+    private final CountDownLatch turn = new CountDownLatch(1);
+
+    /** Blocks until it is this part's turn. Returns what ends that. */
+    Runnable await(Flow flow, long cost) throws InterruptedException {
+        if (requestTurn(flow, Resource.READS, cost, /* isExempt= */ false) == Outcome.QUEUED) {
+            try {
+                turn.await();
+            } catch (InterruptedException e) {
+                endTurn(/* isMeasured= */ false);
+                throw e;
+            }
+        }
+        return () -> endTurn(/* isMeasured= */ true);
+    }
+
+    @Override
+    protected void started() {
+        turn.countDown();
+    }
+
+    @Override
+    protected void dropped(boolean isTimeout) {
+        turn.countDown();
+    }
+}

@@ -1,0 +1,127 @@
+package dev.plinth.server.fair;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The children of an {@link FlowState} that wait. The one with the lowest tag is next.
+ *
+ * <p>By that rule alone, a client with a few small calls would wait until each of many siblings has
+ * made a large one. So a job overtakes one of a higher size class if it would end with the lower
+ * tag. Those that overtake may together cost as much as the larger one, so they cannot starve it.
+ *
+ * <p>Guarded by the scheduler's lock. Take a child out before its tag or next cost changes.
+ */
+final class FairQueue {
+    /** The lowest cost in each size class. */
+    private static final long[] CLASS_COSTS = {
+        0, ConcurrencyLimit.COST_MIN, Costs.LARGE, 4 * Costs.LARGE
+    };
+
+    /** The children, by the size class of their next job. */
+    private final List<NavigableSet<FlowState>> classes = new ArrayList<>(CLASS_COSTS.length);
+
+    /** The cost of the jobs that have overtaken since a larger one started in its turn. */
+    private long overtakingCost;
+
+    FairQueue() {
+        while (classes.size() < CLASS_COSTS.length) {
+            classes.add(new TreeSet<>());
+        }
+    }
+
+    private static int classOf(long cost) {
+        int index = CLASS_COSTS.length - 1;
+        while (cost < CLASS_COSTS[index]) {
+            index--;
+        }
+        return index;
+    }
+
+    void add(FlowState child) {
+        classes.get(classOf(child.nextCost)).add(child);
+    }
+
+    void remove(FlowState child) {
+        classes.get(classOf(child.nextCost)).remove(child);
+    }
+
+    private @Nullable FlowState headOf(int sizeClass) {
+        NavigableSet<FlowState> children = classes.get(sizeClass);
+        return children.isEmpty() ? null : children.first();
+    }
+
+    /** The child with the lowest tag in this class and those above it. */
+    private @Nullable FlowState dueFrom(int sizeClass) {
+        FlowState due = null;
+        for (int i = sizeClass; i < classes.size(); i++) {
+            FlowState head = headOf(i);
+            if (head != null && (due == null || head.compareTo(due) < 0)) {
+                due = head;
+            }
+        }
+        return due;
+    }
+
+    /** The queue must not be empty. */
+    FlowState first() {
+        FlowState due = Objects.requireNonNull(dueFrom(0));
+        if (overtakingCost >= due.nextCost) {
+            return due;
+        }
+        FlowState first = due;
+        for (int i = classOf(due.nextCost) - 1; i >= 0; i--) {
+            FlowState head = headOf(i);
+            if (head != null && head.tag + head.nextCost < first.tag + first.nextCost) {
+                first = head;
+            }
+        }
+        return first;
+    }
+
+    /** Call this when a job of a child in the queue starts, before its tag grows. */
+    void starts(FlowState child, long cost) {
+        int sizeClass = classOf(cost);
+        FlowState larger = dueFrom(sizeClass + 1);
+        if (larger != null && child.compareTo(larger) > 0) {
+            overtakingCost += cost;
+        } else if (larger == null || sizeClass > 0) {
+            overtakingCost = 0;
+        }
+    }
+
+    /** The lowest of the tags in the queue and this one. */
+    long lowestTag(long tag) {
+        FlowState due = dueFrom(0);
+        return due == null ? tag : Math.min(tag, due.tag);
+    }
+
+    /** How far a tag can get ahead by overtaking. */
+    long lead() {
+        for (int i = classes.size() - 1; i > 0; i--) {
+            FlowState head = headOf(i);
+            if (head != null) {
+                return head.nextCost;
+            }
+        }
+        return 0;
+    }
+
+    int size() {
+        int size = 0;
+        for (int i = 0; i < classes.size(); i++) {
+            size += classes.get(i).size();
+        }
+        return size;
+    }
+
+    List<FlowState> all() {
+        List<FlowState> all = new ArrayList<>();
+        classes.forEach(all::addAll);
+        return all;
+    }
+}

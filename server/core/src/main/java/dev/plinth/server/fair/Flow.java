@@ -1,0 +1,189 @@
+package dev.plinth.server.fair;
+
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Somebody who gets a fair share: a keyspace, one of its users, or one of that user's connections.
+ * The process is the root of this tree. Any thread.
+ */
+public final class Flow {
+    static final int KEYSPACE = 1;
+    static final int USER = 2;
+    static final int CONNECTION = 3;
+
+    /** Further connections of a user get their share too, but only their callers remember them. */
+    private static final int KNOWN_CONNECTIONS_MAX = 1024;
+
+    /** How often the scheduler hears of a connection that makes only a few short calls. */
+    private static final long NOTICE_NANOS = 250_000_000;
+
+    /** A sample stands for the short writes of at most this time, and at most this cost. */
+    private static final long SAMPLE_NANOS = 4_000_000;
+
+    private static final long SAMPLE_COST = ConcurrencyLimit.COST_MIN;
+
+    final Scheduler scheduler;
+    final int level;
+    final @Nullable Flow parent;
+    final Map<Object, Flow> children;
+    private final Object key;
+    private volatile boolean isGone;
+
+    // Guarded by the scheduler's lock.
+    private final Map<Resource, FlowState> states = new EnumMap<>(Resource.class);
+    final RecentPeak peak = new RecentPeak();
+    final RecentPeak childPeak = new RecentPeak();
+
+    /** The cost that runs or waits, in all resources. */
+    long load;
+
+    /** When its latest call came; before the first one, when it was created. */
+    long lastNanos;
+
+    // When a connection last became a sign of contention, and its peak then.
+    long lightPeriod;
+    long lightPeak;
+
+    /** How many of a user's running calls have skipped the queue. */
+    int exemptRunning;
+
+    /** Only keyspaces have one. */
+    @Nullable SharedLog log;
+
+    // A connection's estimates. Without a lock, since a lost update does no harm.
+    private long batchCost;
+    private final ReadCosts readCosts = new ReadCosts();
+    private long noticedNanos;
+    private long unseenCost;
+    private long sampledNanos;
+
+    Flow(Scheduler scheduler, @Nullable Flow parent, Object key) {
+        this.scheduler = scheduler;
+        this.parent = parent;
+        this.level = parent == null ? 0 : parent.level + 1;
+        this.key = key;
+        this.children = level == CONNECTION ? Map.of() : new ConcurrentHashMap<>();
+        this.lastNanos = scheduler.nowNanos();
+        this.noticedNanos = lastNanos - NOTICE_NANOS;
+        this.sampledNanos = noticedNanos;
+    }
+
+    /**
+     * Finds or creates a connection in this keyspace.
+     *
+     * @param user empty for all that have no name
+     * @param connection anything that identifies it
+     */
+    public Flow connection(String user, Object connection) {
+        Flow owner = children.computeIfAbsent(user, name -> new Flow(scheduler, this, name));
+        Flow known = owner.children.get(connection);
+        if (known != null) {
+            return known;
+        }
+        Flow created = new Flow(scheduler, owner, connection);
+        return owner.children.size() >= KNOWN_CONNECTIONS_MAX
+                ? created
+                : owner.children.computeIfAbsent(connection, _ -> created);
+    }
+
+    /** The name of a keyspace or a user. */
+    String name() {
+        return key.toString();
+    }
+
+    /** The name of this connection's user. */
+    public String user() {
+        return above(USER).name();
+    }
+
+    /** Whether a caller who has kept this connection may still use it in that keyspace. */
+    public boolean isCurrentIn(Flow keyspace) {
+        return !above(USER).isGone && above(KEYSPACE).equals(keyspace);
+    }
+
+    /** This connection, or its successor if its user was idle for long and has been forgotten. */
+    public Flow renewed() {
+        return above(USER).isGone ? above(KEYSPACE).connection(user(), key) : this;
+    }
+
+    Flow above(int wanted) {
+        return level == wanted || parent == null ? this : parent.above(wanted);
+    }
+
+    boolean isGone() {
+        return isGone;
+    }
+
+    void remove() {
+        isGone = true;
+        if (parent != null) {
+            parent.children.remove(key, this);
+        }
+    }
+
+    FlowState state(Resource resource) {
+        FlowState own = states.get(resource);
+        if (own == null) {
+            own = new FlowState(this, parent == null ? null : parent.state(resource), resource);
+            states.put(resource, own);
+        }
+        return own;
+    }
+
+    /**
+     * Counts a short call. Returns the cost of the job in {@link Resource#SOCKETS} that this call
+     * must run for itself and the earlier ones; mostly 0.
+     */
+    public long addShortCall(long cost) {
+        long owed = batchCost + cost;
+        if (owed >= Costs.SHORT_CALL_BATCH) {
+            batchCost = 0;
+            return owed;
+        }
+        batchCost = owed;
+        long now = scheduler.nowNanos();
+        if (now - noticedNanos >= NOTICE_NANOS) {
+            noticedNanos = now;
+            scheduler.notice(this, cost, now);
+        }
+        return 0;
+    }
+
+    /**
+     * Returns the cost of the job that a write must run as, or 0 if it needs none. While nothing
+     * has to wait, jobs only show the load, and one can stand for the writes just before it.
+     */
+    public long sample(long cost) {
+        if (scheduler.isContended()) {
+            return cost;
+        }
+        long now = scheduler.nowNanos();
+        long elapsed = now - sampledNanos;
+        long unseen = unseenCost + cost;
+        if (elapsed < SAMPLE_NANOS && unseen < SAMPLE_COST) {
+            unseenCost = unseen;
+            return 0;
+        }
+        unseenCost = 0;
+        sampledNanos = now;
+        return elapsed < 2 * SAMPLE_NANOS ? unseen : cost;
+    }
+
+    /** Adds work to the batch of {@link #addShortCall}. */
+    public void addToBatch(long cost) {
+        batchCost += cost;
+    }
+
+    /** What this connection's next long read will probably cost. */
+    public long readCost() {
+        return readCosts.next();
+    }
+
+    /** Tells the size of a long read's response, and how long it took to find. */
+    public void hasRead(long bytes, long nanos) {
+        readCosts.add(bytes, nanos, scheduler.isContended());
+    }
+}

@@ -1,0 +1,251 @@
+package dev.plinth.server.fair;
+
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.SequencedSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What runs and waits of one flow on one resource, including the flows below it.
+ *
+ * <p>Siblings take turns by start-time fair queuing: each has a tag that grows by the cost of what
+ * it starts, and they wait in a {@link FairQueue}. Tags grow only while somebody waits, so nobody
+ * pays later for what it used alone, and a pause earns no credit.
+ *
+ * <p>Guarded by the scheduler's lock. The methods that change something begin at a connection.
+ */
+final class FlowState implements Comparable<FlowState> {
+    /**
+     * A tag may be ahead of the others by so many times the concurrency limit or its job. They then
+     * catch up. Overtaking allows more ({@link FairQueue#lead}).
+     */
+    private static final int LEAD_MAX = 4;
+
+    /** So few that a crowd of small ones gains little by passing the queue. */
+    private static final int FEW_WRITES = 4;
+
+    /**
+     * A keyspace may run this much of writes, however small its share is. They then share a sync
+     * and their messages, which cost far more than a small write. With one write at a time for
+     * each, hundreds of keyspaces would complete the fewest calls when the most are waiting.
+     */
+    private static final long BATCH_COST = ConcurrencyLimit.COST_MIN / 2;
+
+    final Flow flow;
+    final @Nullable FlowState parent;
+    final Resource resource;
+
+    long runningCost;
+    int running;
+    int waiting;
+
+    // Only for a keyspace; see WriteThrottle.
+    boolean isPausing;
+    long pauseBeginNanos;
+    long pauseEndNanos;
+
+    /** What ran when the pause began. */
+    long pausedCost;
+
+    long tag;
+
+    /** The cost of its next job, while it is in its parent's queue. */
+    long nextCost;
+
+    private int busyChildren;
+
+    /** Orders equal tags. */
+    private long number;
+
+    /** The lowest tag with which a child can begin to wait. */
+    private long childTagMin;
+
+    private long childNumbers;
+
+    // Null until something waits.
+    private @Nullable FairQueue waitingChildren;
+    private @Nullable SequencedSet<Job> jobs;
+
+    FlowState(Flow flow, @Nullable FlowState parent, Resource resource) {
+        this.flow = flow;
+        this.parent = parent;
+        this.resource = resource;
+    }
+
+    @Override
+    public int compareTo(FlowState other) {
+        return tag != other.tag ? Long.compare(tag, other.tag) : Long.compare(number, other.number);
+    }
+
+    private boolean isBusy() {
+        return running + waiting > 0;
+    }
+
+    /** Its part of the whole, if all that are busy now get the same at each level. */
+    double share() {
+        return parent == null ? 1 : parent.share() / (parent.busyChildren + (isBusy() ? 0 : 1));
+    }
+
+    /**
+     * Whether a job fits into this flow's part of the limit. The process and the keyspaces may
+     * exceed theirs by one call, so that large calls start too. Users and connections may not,
+     * because a client can have any number of them.
+     */
+    boolean hasRoom(long cost, ConcurrencyLimit limit) {
+        if (parent == null) {
+            return limit.hasRoom(running, runningCost);
+        }
+        double room = share() * limit.cost();
+        if (flow.level != Flow.KEYSPACE) {
+            return runningCost + cost <= room;
+        }
+        return runningCost < room
+                || (resource == Resource.WRITES && runningCost + cost <= BATCH_COST);
+    }
+
+    /** Whether a new job has room at some level, with nobody of that flow waiting for it. */
+    boolean canStartAtOnce(long cost, ConcurrencyLimit limit) {
+        return waiting == 0
+                && !isPausing
+                && (hasRoom(cost, limit) || (parent != null && parent.canStartAtOnce(cost, limit)));
+    }
+
+    /**
+     * Beside many connections, no share of the limit has room for a small write. It must not wait
+     * for a much larger one of its keyspace all the same, whose client may be slow to send it.
+     * Writes of one size never let each other pass, so a flood cannot escape its pause this way.
+     */
+    boolean fitsBesideLargeWrites(long cost) {
+        if (resource != Resource.WRITES || cost >= Costs.LARGE || isBusy()) {
+            return false;
+        }
+        FlowState keyspace = flow.above(Flow.KEYSPACE).state(resource);
+        return keyspace.running < FEW_WRITES
+                && keyspace.runningCost >= Math.max(Costs.LARGE, FEW_WRITES * cost);
+    }
+
+    /** Counts jobs that begin (1) or cease (-1) to run and to wait. */
+    private void count(int runs, int waits, long cost) {
+        boolean wasBusy = isBusy();
+        running += runs;
+        runningCost += runs * cost;
+        waiting += waits;
+        if (parent == null) {
+            return;
+        }
+        if (wasBusy != isBusy()) {
+            parent.busyChildren += wasBusy ? -1 : 1;
+        }
+        if (waits > 0 && waiting == 1) {
+            tag = Math.max(tag, parent.childTagMin);
+            parent.enqueueChild(this);
+        } else if (waits < 0 && waiting == 0) {
+            parent.waitingChildren().remove(this);
+        }
+        parent.count(runs, waits, cost);
+    }
+
+    private FairQueue waitingChildren() {
+        if (waitingChildren == null) {
+            waitingChildren = new FairQueue();
+        }
+        return waitingChildren;
+    }
+
+    private void enqueueChild(FlowState child) {
+        child.number = childNumbers++;
+        waitingChildren().add(child);
+    }
+
+    void run(Job job) {
+        count(1, 0, job.cost);
+    }
+
+    void finish(Job job) {
+        count(-1, 0, job.cost);
+    }
+
+    /** Takes all that runs of this keyspace out of the process's state. Nothing may wait. */
+    void writeOff() {
+        if (parent != null && isBusy()) {
+            parent.running -= running;
+            parent.runningCost -= runningCost;
+            parent.busyChildren--;
+            running = 0;
+            runningCost = 0;
+        }
+    }
+
+    void enqueue(Job job) {
+        if (jobs == null) {
+            jobs = new LinkedHashSet<>();
+        }
+        jobs.add(job);
+        job.isWaiting = true;
+        count(0, 1, 0);
+        updateNextCost();
+    }
+
+    void dequeue(Job job) {
+        Objects.requireNonNull(jobs).remove(job);
+        job.isWaiting = false;
+        count(0, -1, 0);
+        updateNextCost();
+    }
+
+    private void updateNextCost() {
+        if (parent == null) {
+            return;
+        }
+        long cost = waiting > 0 ? next().cost : nextCost;
+        if (cost != nextCost) {
+            parent.waitingChildren().remove(this);
+            nextCost = cost;
+            parent.waitingChildren().add(this);
+        }
+        parent.updateNextCost();
+    }
+
+    /** Advances the tags for a job that starts while some wait. */
+    void charge(long cost, ConcurrencyLimit limit) {
+        if (parent == null) {
+            return;
+        }
+        FairQueue rivals = parent.waitingChildren();
+        long least = Math.max(parent.childTagMin, rivals.lowestTag(tag));
+        long lead = Math.max(rivals.lead(), LEAD_MAX * Math.max(cost, limit.cost()));
+        // A stream of newcomers would otherwise hold the lowest tag for ever, and starve the rest.
+        // At half the pace of the tags, a small newcomer still overtakes the large ones.
+        parent.childTagMin = least + cost / (2L * Math.max(1, parent.busyChildren));
+        if (waiting > 0) {
+            rivals.starts(this, cost);
+            rivals.remove(this);
+            tag = Math.min(tag, least + lead) + cost;
+            parent.enqueueChild(this);
+        } else {
+            tag = Math.clamp(tag, least, least + lead) + cost;
+        }
+        parent.charge(cost, limit);
+    }
+
+    /** The job whose turn is next. One must wait. */
+    Job next() {
+        return jobs != null ? jobs.getFirst() : waitingChildren().first().next();
+    }
+
+    void collectWaiting(List<Job> all) {
+        if (jobs != null) {
+            all.addAll(jobs);
+        }
+        waitingBelow().forEach(child -> child.collectWaiting(all));
+    }
+
+    List<FlowState> waitingBelow() {
+        return waitingChildren == null ? List.of() : waitingChildren.all();
+    }
+
+    int countWaitingBelow() {
+        return waitingChildren == null ? 0 : waitingChildren.size();
+    }
+}

@@ -1,0 +1,23 @@
+package dev.plinth.server.fair;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How much the matching calls may use of one member. It holds in each keyspace separately.
+ *
+ * @param keyspace a name, or {@link #EACH}
+ * @param user a name, {@link #EACH} for a limit that each user has alone, or null for one that all
+ *     users share
+ * @param prefix what one of a call's keys must begin with; null for all calls
+ * @param callsPerSecond infinite for no limit
+ * @param bytesPerSecond of requests and responses together; infinite for no limit
+ */
+public record RateLimit(
+        String keyspace,
+        @Nullable String user,
+        @Nullable String prefix,
+        double callsPerSecond,
+        double bytesPerSecond) {
+    /** Stands for all that have no such limit under their own name. */
+    public static final String EACH = "*";
+}

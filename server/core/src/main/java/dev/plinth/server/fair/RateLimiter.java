@@ -1,0 +1,149 @@
+package dev.plinth.server.fair;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Enforces the {@link RateLimit}s of one keyspace. A client that has been quiet may use a second's
+ * worth at once. A call waits only for what was used before it, so none is too large to ever pass.
+ * Any thread.
+ */
+public final class RateLimiter {
+    /** The result of {@link #admit} for a call that would wait too long. */
+    public static final long REFUSED = -1;
+
+    private static final long SECOND = 1_000_000_000;
+
+    /** One huge response under a tiny limit must not lock a client out for days. */
+    private static final long DEBT_NANOS_MAX = 3600 * SECOND;
+
+    private static final int FIRST_SWEEP_SIZE = 64;
+
+    /** One amount per second, as the time at which all that was used so far is paid for. */
+    private static final class Rate {
+        final double nanosEach;
+        long paidNanos;
+
+        Rate(double perSecond, long nowNanos) {
+            nanosEach = SECOND / perSecond;
+            paidNanos = nowNanos - SECOND;
+        }
+
+        void use(long amount, long nowNanos) {
+            double debt = Math.max(paidNanos - nowNanos, -SECOND) + amount * nanosEach;
+            paidNanos = nowNanos + (long) Math.min(debt, DEBT_NANOS_MAX);
+        }
+    }
+
+    private record Bucket(Rate calls, Rate bytes) {
+        long debtNanos(long nowNanos) {
+            return Math.max(calls.paidNanos - nowNanos, bytes.paidNanos - nowNanos);
+        }
+    }
+
+    /** Whose bucket it is. The user is empty if all share it. */
+    public record BucketKey(RateLimit limit, String user) {}
+
+    private final List<RateLimit> limits;
+    private final LongSupplier clock;
+
+    // Guarded by this object's lock.
+    private final Map<BucketKey, Bucket> buckets = new HashMap<>();
+    private int sweepSize = FIRST_SWEEP_SIZE;
+
+    /**
+     * @param all the limits of all keyspaces
+     * @param clock monotonic nanoseconds
+     */
+    public RateLimiter(List<RateLimit> all, String keyspace, LongSupplier clock) {
+        List<RateLimit> own = new ArrayList<>();
+        all.stream().filter(limit -> limit.keyspace().equals(keyspace)).forEach(own::add);
+        for (RateLimit limit : all) {
+            if (limit.keyspace().equals(RateLimit.EACH)
+                    && !has(own, limit.user(), limit.prefix())) {
+                own.add(limit);
+            }
+        }
+        this.limits = List.copyOf(own);
+        this.clock = clock;
+    }
+
+    private static boolean has(
+            List<RateLimit> limits, @Nullable String user, @Nullable String prefix) {
+        return limits.stream()
+                .anyMatch(one ->
+                        Objects.equals(one.user(), user) && Objects.equals(one.prefix(), prefix));
+    }
+
+    public boolean isEmpty() {
+        return limits.isEmpty();
+    }
+
+    /**
+     * The limits that concern a call.
+     *
+     * @param hasKeyBelow whether one of the call's keys begins with a prefix
+     */
+    public List<BucketKey> bucketKeys(String user, Predicate<String> hasKeyBelow) {
+        List<BucketKey> bucketKeys = new ArrayList<>();
+        for (RateLimit limit : limits) {
+            String whom = limit.user();
+            String prefix = limit.prefix();
+            boolean concernsUser =
+                    whom == null
+                            || whom.equals(user)
+                            || (whom.equals(RateLimit.EACH) && !has(limits, user, prefix));
+            if (concernsUser && (prefix == null || hasKeyBelow.test(prefix))) {
+                bucketKeys.add(new BucketKey(limit, whom == null ? "" : user));
+            }
+        }
+        return bucketKeys;
+    }
+
+    /**
+     * Counts a call and its request. Returns how many nanoseconds it must wait, or {@link #REFUSED}
+     * if that would be more than {@code waitNanosMax}. A refused call does not count.
+     */
+    public synchronized long admit(List<BucketKey> bucketKeys, long bytes, long waitNanosMax) {
+        long now = clock.getAsLong();
+        if (buckets.size() >= sweepSize) {
+            buckets.values().removeIf(bucket -> bucket.debtNanos(now) <= -SECOND);
+            sweepSize = Math.max(FIRST_SWEEP_SIZE, 2 * buckets.size());
+        }
+        long waitNanos = 0;
+        for (BucketKey bucketKey : bucketKeys) {
+            waitNanos = Math.max(waitNanos, bucket(bucketKey, now).debtNanos(now));
+        }
+        if (waitNanos > Math.max(0, waitNanosMax)) {
+            return REFUSED;
+        }
+        for (BucketKey bucketKey : bucketKeys) {
+            bucket(bucketKey, now).calls().use(1, now);
+        }
+        sent(bucketKeys, bytes);
+        return waitNanos;
+    }
+
+    /** Counts the bytes of a response. Later calls wait for them. */
+    public synchronized void sent(List<BucketKey> bucketKeys, long bytes) {
+        long now = clock.getAsLong();
+        for (BucketKey bucketKey : bucketKeys) {
+            bucket(bucketKey, now).bytes().use(bytes, now);
+        }
+    }
+
+    private Bucket bucket(BucketKey bucketKey, long now) {
+        return buckets.computeIfAbsent(
+                bucketKey,
+                _ ->
+                        new Bucket(
+                                new Rate(bucketKey.limit().callsPerSecond(), now),
+                                new Rate(bucketKey.limit().bytesPerSecond(), now)));
+    }
+}
