@@ -17,6 +17,13 @@ public final class Scheduling {
     /** Leaves the compiler a fifth of the share that another thread has of a busy core. */
     private static final int COMPILER_NICE = 7;
 
+    // For a compiler whose work no request waits for.
+    private static final int SETTLED_QUICK_NICE = 10;
+    private static final int SETTLED_OPTIMIZING_NICE = 15;
+
+    private static final String QUICK = "C1 Compiler";
+    private static final String OPTIMIZING = "C2 Compiler";
+
     /** Leaves the threads that write the files a third. */
     private static final int WRITER_NICE = 5;
 
@@ -32,7 +39,7 @@ public final class Scheduling {
 
     /** Not the quick compiler: after a start, requests are interpreted until it is done. */
     private static final List<String> PATIENT =
-            List.of("C2 Compiler", "committer", "compactor", "wal-filler", "scrub", "backup-");
+            List.of(OPTIMIZING, "committer", "compactor", "wal-filler", "scrub", "backup-");
 
     private static final List<String> WRITERS = List.of("committer", "wal-filler");
 
@@ -49,7 +56,7 @@ public final class Scheduling {
      * because without it, requests are interpreted.
      */
     public static void lowerCompiler(Log log) {
-        lower("C2 Compiler", COMPILER_NICE, log);
+        lower(OPTIMIZING, COMPILER_NICE, log);
     }
 
     /**
@@ -60,27 +67,39 @@ public final class Scheduling {
         return Runtime.getRuntime().availableProcessors() == 1
                 ? List.of()
                 : List.of(
-                        settling("C1 Compiler", operations, 1_000, 10, log),
-                        settling("C2 Compiler", operations, 10_000, 15 - COMPILER_NICE, log));
+                        settling(QUICK, operations, 1_000, log),
+                        settling(OPTIMIZING, operations, 10_000, log));
     }
 
     private static SettlingCompiler settling(
-            String name, LongSupplier operations, long operationsMin, int steps, Log log) {
+            String name, LongSupplier operations, long operationsMin, Log log) {
         return new SettlingCompiler(
-                operations,
-                operationsMin,
-                () -> isBusy(name),
-                () -> {
-                    if (SETTLED.add(name)) {
-                        lower(name, steps, log);
-                    }
-                });
+                operations, operationsMin, () -> isBusy(name), () -> settle(name, log));
+    }
+
+    /**
+     * Gives both compilers their final priorities now. This is for a process that gets its code
+     * compiled before it serves, while the clients of another one need the cores.
+     */
+    public static void settleCompilers(Log log) {
+        settle(QUICK, log);
+        settle(OPTIMIZING, log);
+    }
+
+    private static void settle(String compiler, Log log) {
+        if (SETTLED.add(compiler)) {
+            int steps =
+                    compiler.equals(QUICK)
+                            ? SETTLED_QUICK_NICE
+                            : SETTLED_OPTIMIZING_NICE - COMPILER_NICE;
+            lower(compiler, steps, log);
+        }
     }
 
     /** Whether the optimizing compiler has work; false if the system does not say. */
     public static boolean isOptimizing() {
         try {
-            return ThreadPriorities.wantsCore("C2 Compiler");
+            return ThreadPriorities.wantsCore(OPTIMIZING);
         } catch (IOException _) {
             return false;
         }
@@ -94,7 +113,8 @@ public final class Scheduling {
         }
     }
 
-    private static void lower(String compiler, int steps, Log log) {
+    /** Synchronized, because it reads a priority and then sets it. */
+    private static synchronized void lower(String compiler, int steps, Log log) {
         try {
             var _ = TimeSlices.set(List.of(compiler), LONG_SLICE_NANOS);
             var _ = ThreadPriorities.lower(compiler, steps);

@@ -4,6 +4,7 @@ import com.sun.management.UnixOperatingSystemMXBean;
 import dev.plinth.server.clients.gateway.HttpGateway;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.threads.Scheduling;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
@@ -29,12 +30,15 @@ final class ScratchWork implements WarmUp.Work {
     private final ScratchHost.Starter starter;
     private final int millicores;
     private final Clock clock;
+    private final Log log;
 
-    ScratchWork(ServerConfig real, ScratchHost.Starter starter, int millicores, Clock clock) {
+    ScratchWork(
+            ServerConfig real, ScratchHost.Starter starter, int millicores, Clock clock, Log log) {
         this.real = real;
         this.starter = starter;
         this.millicores = millicores;
         this.clock = clock;
+        this.log = log;
     }
 
     @Override
@@ -45,7 +49,7 @@ final class ScratchWork implements WarmUp.Work {
     }
 
     @Override
-    public void allCalls(boolean isAlone, BooleanSupplier isWanted)
+    public void allCalls(boolean isAlone, boolean hasMember, BooleanSupplier isWanted)
             throws StartException, IOException, GeneralSecurityException, InterruptedException {
         var system = (UnixOperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
         Headroom headroom = Headroom.ofProcess(system, clock);
@@ -65,8 +69,14 @@ final class ScratchWork implements WarmUp.Work {
                         }
                     };
             pace.awaitTurn();
+            if (!hasMember) {
+                // Only now, because this cannot be undone: on a machine that never has an idle
+                // core, the member starts cold, and needs its compilers.
+                Scheduling.settleCompilers(log);
+            }
             run(ScratchCluster.Shape.of(real, isAlone), ROUNDS, pace);
         }
+        // The virtual machine has no event for this.
         while (Scheduling.isOptimizing()) {
             require(isWanted);
             Thread.sleep(COMPILER_POLL);

@@ -68,7 +68,8 @@ public final class WarmUp {
         void firstCalls(BooleanSupplier isWanted)
                 throws StartException, IOException, InterruptedException;
 
-        void allCalls(boolean isAlone, BooleanSupplier isWanted)
+        /** With {@code hasMember}, the real member runs in this process already. */
+        void allCalls(boolean isAlone, boolean hasMember, BooleanSupplier isWanted)
                 throws StartException, IOException, GeneralSecurityException, InterruptedException;
     }
 
@@ -117,7 +118,7 @@ public final class WarmUp {
         Integer millicores = Integer.getInteger(MILLICORES);
         boolean isRestart = Files.exists(config.identity().dataDir().resolve("member"));
         return new WarmUp(
-                new ScratchWork(config, members, millicores == null ? 0 : millicores, clock),
+                new ScratchWork(config, members, millicores == null ? 0 : millicores, clock, log),
                 Plan.of(config, millicores, isRestart),
                 Times.USUAL,
                 clock,
@@ -134,7 +135,7 @@ public final class WarmUp {
      */
     public void runToEnd(Duration limit) {
         if (beginsAllCalls()) {
-            makeAllCalls(plan.seemsAlone(), limit);
+            makeAllCalls(plan.seemsAlone(), /* hasMember= */ false, limit);
         }
     }
 
@@ -177,14 +178,14 @@ public final class WarmUp {
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
-        makeAllCalls(isAlone, times.allCallsMax().minus(times.pause()));
+        makeAllCalls(isAlone, /* hasMember= */ true, times.allCallsMax().minus(times.pause()));
     }
 
     /** The work has a thread of its own, so the limit also holds if it hangs. */
-    private void makeAllCalls(boolean isAlone, Duration limit) {
+    private void makeAllCalls(boolean isAlone, boolean hasMember, Duration limit) {
         long begin = clock.monotonicNanos();
-        Future<?> running =
-                start(() -> work.allCalls(isAlone, () -> !warmth.isWarm() && !isProcessEnding));
+        BooleanSupplier isWanted = () -> !warmth.isWarm() && !isProcessEnding;
+        Future<?> running = start(() -> work.allCalls(isAlone, hasMember, isWanted));
         String outcome = outcome(running, limit);
         String took = GoDuration.format(clock.monotonicNanos() - begin);
         log.info("ended the warm-up", "outcome", outcome, "took", took);

@@ -48,9 +48,10 @@ class WarmUpTest {
                 }
 
                 @Override
-                public void allCalls(boolean isAlone, BooleanSupplier isWanted)
+                public void allCalls(boolean isAlone, boolean hasMember, BooleanSupplier isWanted)
                         throws IOException, InterruptedException {
-                    run(new Call(isAlone ? "alone" : "cluster", isWanted));
+                    String shape = isAlone ? "alone" : "cluster";
+                    run(new Call(hasMember ? shape : shape + ", no member yet", isWanted));
                 }
 
                 private void run(Call call) throws IOException, InterruptedException {
@@ -131,7 +132,7 @@ class WarmUpTest {
         warmUp.memberStarts();
         warmUp.beforeServing();
         warmUp.memberRuns(true);
-        assertThat(calls).extracting(Call::name).containsExactly("cluster");
+        assertThat(calls).extracting(Call::name).containsExactly("cluster, no member yet");
     }
 
     @Test
