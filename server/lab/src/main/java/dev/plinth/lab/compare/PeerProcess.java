@@ -31,6 +31,7 @@ public final class PeerProcess extends MemberProcess {
     private static final Duration START_LIMIT = Duration.ofMinutes(10);
 
     private static final Duration STOP_LIMIT = Duration.ofSeconds(30);
+    private static final Duration UNTIMED_POLL = Duration.ofMillis(100);
     private static final int LOG_LINES = 20;
 
     /** Linux reports CPU times in hundredths of a second. */
@@ -132,6 +133,21 @@ public final class PeerProcess extends MemberProcess {
     public long restart() throws IOException, InterruptedException {
         stop();
         return timedStart();
+    }
+
+    /**
+     * Like {@link #restart}, while clients are timed instead of the start. It looks at the log
+     * seldom, because that takes processor time from the servers.
+     */
+    public void restartUntimed() throws IOException, InterruptedException {
+        stop();
+        startAgain();
+        awaitAll(List.of(this), PeerProcess::isReadyAfterPause, START_LIMIT, LOG_LINES);
+    }
+
+    private boolean isReadyAfterPause() throws InterruptedException {
+        Thread.sleep(UNTIMED_POLL);
+        return hasLogged(READY);
     }
 
     /**

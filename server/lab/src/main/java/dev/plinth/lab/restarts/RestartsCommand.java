@@ -124,7 +124,7 @@ public final class RestartsCommand extends PeerMeasurement {
                                 Flag.count(
                                         "pause-seconds",
                                         10,
-                                        "Time from when a member is ready until the next step"));
+                                        "Wait after each restart by SIGTERM, and after the last take-over"));
         return runs(command, console, RestartsCommand::new).ownFlagsOnly().strict();
     }
 
@@ -195,11 +195,12 @@ public final class RestartsCommand extends PeerMeasurement {
             progress(word(way) + ": " + member.memberName());
             switch (way) {
                 case TAKE_OVER -> member.takeOver();
-                case SIGTERM -> {
-                    var _ = member.restart();
-                }
+                case SIGTERM -> member.restartUntimed();
             }
-            runFor(pause);
+            // While the next process warms up, the clients show the effects of this take-over.
+            if (way == Way.SIGTERM || member.equals(peer.members().getLast())) {
+                runFor(pause);
+            }
         }
     }
 }
