@@ -3,13 +3,14 @@ package dev.plinth.lab.compare;
 import dev.plinth.cli.Command;
 import dev.plinth.cli.CommandLine;
 import dev.plinth.cli.Console;
+import dev.plinth.lab.restarts.RestartsCommand;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * A run of one of {@link PeerCommands} in this process.
+ * A run of one of {@link PeerCommands}, or of {@link RestartsCommand}, in this process.
  *
  * @param exitCode what the process would return
  * @param out the standard output
@@ -20,7 +21,10 @@ record PeerCommandRun(int exitCode, String out, String err) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         Console console = Console.of(InputStream.nullInputStream(), out, err);
-        Command root = new Command("bench", "Measures servers").add(PeerCommands.of(console));
+        Command root =
+                new Command("bench", "Measures servers")
+                        .add(PeerCommands.of(console))
+                        .add(RestartsCommand.command(console));
         int exitCode = new CommandLine(root, console, false).execute(words);
         return new PeerCommandRun(
                 exitCode,
