@@ -49,9 +49,9 @@ class WaitingTrafficTest {
         if (waitNanos == 0) {
             call.halfClosed();
         } else {
-            call.hold();
+            call.suspend();
             now += waitNanos;
-            call.release();
+            call.resumeLater();
         }
     }
 
