@@ -157,7 +157,7 @@ tool_heap_flags() {
 # more for each further one. If it may not have that many, it uses fewer cores.
 #
 # From four cores on, the JVM has several optimizing compilers, and would start them on demand. Those that start later
-# would miss their low priority (class Scheduling). So all of them start at once, and there are at most three.
+# would miss their low priority (ThreadScheduling). So all of them start at once, and there are at most three.
 thread_flags() {
   cores=$((1 + (tasks > member_tasks ? (tasks - member_tasks) / 4 : 0)))
   if [ $((1000 * cores)) -lt "$millicores" ] && ! user_sets -XX:ActiveProcessorCount; then

@@ -19,7 +19,7 @@ import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.storage.MarkFile;
-import dev.plinth.server.threads.Scheduling;
+import dev.plinth.server.threads.ThreadScheduling;
 import java.security.SecureRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -105,7 +105,7 @@ record RunningKeyspaces(
         ThreadFactory named = Thread.ofPlatform().daemon().name("keyspace-files-", 0).factory();
         ExecutorService workers =
                 Executors.newCachedThreadPool(
-                        work -> named.newThread(Scheduling.inBackground(work)));
+                        work -> named.newThread(ThreadScheduling.inBackground(work)));
         parts.onClose(
                 "work on the files of keyspaces",
                 () -> {

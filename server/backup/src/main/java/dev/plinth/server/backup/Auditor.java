@@ -65,8 +65,10 @@ final class Auditor {
     long pauseNanos() {
         Schedule.Pace pace = context.pace();
         Shift.Proof proof = shift.proof;
-        boolean rests = pace.rests() && proof != null && proof.reaches(shift.uploaded.moment());
-        return context.nanosLeft(rests ? pace.restNanos() : pace.checkNanos(), checkedNanos);
+        boolean quiesces =
+                pace.quiesces() && proof != null && proof.reaches(shift.uploaded.moment());
+        return context.nanosLeft(
+                quiesces ? pace.quiescentNanos() : pace.checkNanos(), checkedNanos);
     }
 
     /** Does one step, if one is due. Returns whether it did. */

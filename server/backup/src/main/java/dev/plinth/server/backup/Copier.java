@@ -174,7 +174,7 @@ final class Copier {
     private boolean isOld(Copy copy) {
         long nowMillis = context.clock().wallMillis();
         long interval = context.schedule().copyIntervalMillis();
-        if (!context.pace().rests()) {
+        if (!context.pace().quiesces()) {
             // A copy from the future has a wrong time, or else this member has.
             return Math.abs(nowMillis - copy.ready().millis()) >= interval;
         }

@@ -47,7 +47,7 @@ final class KeyspaceBackup {
         uploads.wake();
     }
 
-    /** Checks the target without waiting for the end of a rest. */
+    /** Checks the target without waiting for the end of the quiescence. */
     void checkSoon() {
         progress.isDoubted.set(true);
         upkeep.wake();

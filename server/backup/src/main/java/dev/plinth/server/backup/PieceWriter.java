@@ -31,7 +31,7 @@ final class PieceWriter {
      */
     @Nullable Written write(String segment, Journal.Place from, long bytes) throws IOException {
         int objectBytes = context.schedule().objectBytes();
-        boolean keepsBuffer = !context.pace().rests();
+        boolean keepsBuffer = !context.pace().quiesces();
         if (keepsBuffer && buffer.length < Math.min(bytes, objectBytes)) {
             buffer = new byte[(int) Math.min(2 * bytes, objectBytes)];
         }

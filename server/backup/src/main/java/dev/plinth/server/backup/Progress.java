@@ -53,12 +53,12 @@ final class Progress {
     private final Leadership member;
     private final Clock clock;
     private final long validNanos;
-    private final long restNanos;
+    private final long quiescentNanos;
 
     Progress(Leadership member, Clock clock, Schedule.Pace pace) {
         this.member = member;
         this.clock = clock;
-        this.restNanos = pace.restNanos();
+        this.quiescentNanos = pace.quiescentNanos();
         this.validNanos = CHECKS_VALID * Math.max(pace.checkNanos(), pace.heartbeatNanos() / 2);
     }
 
@@ -79,7 +79,7 @@ final class Progress {
     }
 
     private boolean extendsToUploads(Shift current, Shift.Proof proof) {
-        long nanos = validNanos + (proof.reaches(current.uploaded.moment()) ? restNanos : 0);
+        long nanos = validNanos + (proof.reaches(current.uploaded.moment()) ? quiescentNanos : 0);
         return proof.isWhole() && clock.monotonicNanos() - proof.nanos() < nanos;
     }
 

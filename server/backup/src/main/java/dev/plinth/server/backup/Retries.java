@@ -59,7 +59,7 @@ final class Retries {
         context.metrics().failures.increment();
         context.progress().problems.put(work, error);
         failedNanos = context.clock().monotonicNanos();
-        long logNanos = context.pace().rests() ? KEYSPACE_LOG_NANOS : LOG_NANOS;
+        long logNanos = context.pace().quiesces() ? KEYSPACE_LOG_NANOS : LOG_NANOS;
         if (pauseNanos == 0 || failedNanos - loggedNanos >= logNanos) {
             loggedNanos = failedNanos;
             context.log().warn("the backup fails and will try again", "work", work, "error", error);

@@ -31,7 +31,7 @@ public record Schedule(
                 TimeUnit.NANOSECONDS.toMillis(config.copyIntervalNanos()),
                 TimeUnit.NANOSECONDS.toMillis(config.retentionNanos()),
                 config.retentionCount(),
-                pace.rests() ? KEYSPACE_OBJECT_BYTES : OBJECT_BYTES,
+                pace.quiesces() ? KEYSPACE_OBJECT_BYTES : OBJECT_BYTES,
                 pace);
     }
 
@@ -42,15 +42,15 @@ public record Schedule(
      * @param checkNanos the time between two checks of the target
      * @param checksEachUpload whether an upload counts only if the segment's label is still there
      * @param mergedPieces how many small pieces become one
-     * @param restNanos the time between two checks while nothing changes; 0 if the backup is the
-     *     member's own, which does not rest
+     * @param quiescentNanos the time between two checks while nothing changes; 0 if the backup is
+     *     the member's own, which does not quiesce
      */
     public record Pace(
             long heartbeatNanos,
             long checkNanos,
             boolean checksEachUpload,
             int mergedPieces,
-            long restNanos) {
+            long quiescentNanos) {
         private static final long MINUTE = TimeUnit.MINUTES.toNanos(1);
 
         /** Requests are free, and an unmounted volume takes uploads without an error. */
@@ -59,7 +59,7 @@ public record Schedule(
         /** Each request costs money. */
         public static final Pace BUCKET = new Pace(MINUTE, MINUTE, false, 300);
 
-        /** A pace that does not rest. */
+        /** A pace that does not quiesce. */
         public Pace(
                 long heartbeatNanos, long checkNanos, boolean checksEachUpload, int mergedPieces) {
             this(heartbeatNanos, checkNanos, checksEachUpload, mergedPieces, 0);
@@ -75,8 +75,8 @@ public record Schedule(
                     360 * heartbeatNanos);
         }
 
-        boolean rests() {
-            return restNanos > 0;
+        boolean quiesces() {
+            return quiescentNanos > 0;
         }
 
         /** So many heartbeats, in milliseconds. */

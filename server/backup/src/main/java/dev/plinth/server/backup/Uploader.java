@@ -43,7 +43,9 @@ final class Uploader {
                 new Retries(
                         "upload changes",
                         Math.min(
-                                context.pace().rests() ? KEYSPACE_PAUSE_NANOS_MAX : PAUSE_NANOS_MAX,
+                                context.pace().quiesces()
+                                        ? KEYSPACE_PAUSE_NANOS_MAX
+                                        : PAUSE_NANOS_MAX,
                                 context.pace().checkNanos()),
                         context);
     }
@@ -55,7 +57,7 @@ final class Uploader {
         Journal.Place end = journal.awaitEnd();
         long applied = Math.max(journal.appliedIndex(), end == null ? 0 : end.moment().index());
         // A replica that restarts announces nothing, so only its next entry is its cluster's own.
-        ownFromIndex = context.pace().rests() ? applied + 1 : applied;
+        ownFromIndex = context.pace().quiesces() ? applied + 1 : applied;
     }
 
     /** The time until the next step, unless an entry or a change of the leader comes first. */
@@ -160,7 +162,7 @@ final class Uploader {
     /** Without an entry now and then, an idle cluster's backup would look like one that stopped. */
     private void beatIfDue() {
         long pause = Math.max(context.pace().heartbeatNanos(), context.schedule().intervalNanos());
-        if (!context.pace().rests()
+        if (!context.pace().quiesces()
                 && heartbeat.isDone()
                 && context.hasPassed(pause, heartbeatNanos)) {
             heartbeatNanos = context.clock().monotonicNanos();

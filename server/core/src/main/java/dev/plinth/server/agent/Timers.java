@@ -11,10 +11,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs small periodic tasks on one thread. If a task throws, the member stops, as for any agent.
  *
- * <p>One of many stores in a process {@linkplain #restWhenIdle rests}: its tasks run together, at
- * most twice a second, and only twice a minute while nothing happens. Each store has its own moment
- * for that. Otherwise, all would shrink and delete their files at once after a common load, which
- * stalls the disk.
+ * <p>One of many stores in a process {@linkplain #quiesceWhenIdle quiesces}: its tasks run
+ * together, at most twice a second, and only twice a minute while nothing happens. Each store has
+ * its own moment for that. Otherwise, all would shrink and delete their files at once after a
+ * common load, which stalls the disk.
  *
  * <p>Add all tasks before starting the thread.
  */
@@ -24,8 +24,8 @@ public final class Timers implements Agent {
     /** How long after the last activity the rest begins. */
     static final long AWAKE_NANOS = 5_000_000_000L;
 
-    /** How often the tasks of a store that rests run at most. */
-    public static final long REST_NANOS = 30_000_000_000L;
+    /** How often the tasks of a store that is quiescent run at most. */
+    public static final long QUIESCENT_NANOS = 30_000_000_000L;
 
     private static final class Task {
         private final long intervalNanos;
@@ -47,13 +47,13 @@ public final class Timers implements Agent {
     private final Clock clock;
     private final List<Task> tasks = new ArrayList<>();
 
-    private final List<LongSupplier> restLimits = new ArrayList<>();
+    private final List<LongSupplier> quiescenceLimits = new ArrayList<>();
     private final long startNanos;
     private long activeNanos;
     private long workedNanos;
     private long offsetNanos;
 
-    /** Null unless the tasks may rest. */
+    /** Null unless the tasks may quiesce. */
     private volatile @Nullable Runnable waker;
 
     // Each side writes its flag before it reads the other's, so no wake-up is lost.
@@ -68,26 +68,28 @@ public final class Timers implements Agent {
     }
 
     /**
-     * Lets the tasks rest while nobody calls {@link #noteActivity}.
+     * Lets the tasks quiesce while nobody calls {@link #noteActivity}.
      *
      * @param storeId chooses the store's moment in each half minute
      */
-    public void restWhenIdle(long storeId, Runnable newWaker) {
-        offsetNanos = Math.floorMod(storeId, REST_NANOS / STEP_NANOS) * STEP_NANOS;
+    public void quiesceWhenIdle(long storeId, Runnable newWaker) {
+        offsetNanos = Math.floorMod(storeId, QUIESCENT_NANOS / STEP_NANOS) * STEP_NANOS;
         waker = newWaker;
     }
 
-    /** Whether {@link #restWhenIdle} was called. Tasks then leave the network alone if they can. */
-    public boolean mayRest() {
+    /**
+     * Whether {@link #quiesceWhenIdle} was called. Tasks then leave the network alone if they can.
+     */
+    public boolean mayQuiesce() {
         return waker != null;
     }
 
-    /** Ends each rest after as many nanoseconds as the function returns at its beginning. */
-    public void restAtMost(LongSupplier nanos) {
-        restLimits.add(nanos);
+    /** Ends each quiescence after as many nanoseconds as the function returns at its beginning. */
+    public void quiesceAtMost(LongSupplier nanos) {
+        quiescenceLimits.add(nanos);
     }
 
-    /** Ends a rest, and runs the tasks of {@link #until} soon. Any thread. */
+    /** Ends the quiescence, and runs the tasks of {@link #until} soon. Any thread. */
     public void noteActivity() {
         Runnable wakeUp = waker;
         if (wakeUp == null) {
@@ -146,10 +148,10 @@ public final class Timers implements Agent {
     }
 
     private long nextNanos(Task task, long now) {
-        if (!mayRest()) {
+        if (!mayQuiesce()) {
             return now + task.intervalNanos;
         }
-        if (task.intervalNanos == REST_NANOS) {
+        if (task.intervalNanos == QUIESCENT_NANOS) {
             return ownMomentAfter(now);
         }
         long lastStep = now - (now - startNanos) % STEP_NANOS;
@@ -157,7 +159,9 @@ public final class Timers implements Agent {
     }
 
     private long ownMomentAfter(long nanos) {
-        return nanos + REST_NANOS - Math.floorMod(nanos - startNanos - offsetNanos, REST_NANOS);
+        return nanos
+                + QUIESCENT_NANOS
+                - Math.floorMod(nanos - startNanos - offsetNanos, QUIESCENT_NANOS);
     }
 
     @Override
@@ -169,20 +173,20 @@ public final class Timers implements Agent {
             least = Math.min(least, task.dueNanos - now);
             isAwaited |= task.isAwaited;
         }
-        boolean rests = !isAwaited && now - activeNanos >= AWAKE_NANOS;
-        if (!mayRest() || !(rests || isAwaited)) {
+        boolean isQuiescent = !isAwaited && now - activeNanos >= AWAKE_NANOS;
+        if (!mayQuiesce() || !(isQuiescent || isAwaited)) {
             return least;
         }
         awaitsActivity = true;
         if (hasActivity) {
             return 0;
         }
-        return rests ? Math.max(least, restNanos(now)) : least;
+        return isQuiescent ? Math.max(least, quiescentNanos(now)) : least;
     }
 
-    private long restNanos(long now) {
+    private long quiescentNanos(long now) {
         long nanos = ownMomentAfter(workedNanos) - now;
-        for (LongSupplier limit : restLimits) {
+        for (LongSupplier limit : quiescenceLimits) {
             nanos = Math.min(nanos, limit.getAsLong());
         }
         return nanos;

@@ -3,7 +3,7 @@ package dev.plinth.server.boot;
 import com.google.protobuf.StringValue;
 import com.sun.management.OperatingSystemMXBean;
 import dev.plinth.server.agent.Agent;
-import dev.plinth.server.agent.OwnThreads;
+import dev.plinth.server.agent.DedicatedThreads;
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Loops;
@@ -48,8 +48,8 @@ import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.auth.PasswordFile;
 import dev.plinth.server.state.cluster.MemberIds;
-import dev.plinth.server.threads.Scheduling;
 import dev.plinth.server.threads.ThreadPools;
+import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.server.tls.CertificateMetrics;
 import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
@@ -123,7 +123,7 @@ final class Assembly {
                         pools.passwords(),
                         pools.transfers(),
                         pools::calls,
-                        new OwnThreads(lifecycle::agentFailed, cores()),
+                        new DedicatedThreads(lifecycle::agentFailed, cores()),
                         sockets.group());
         MemberAssembly wired =
                 new MemberAssembly(
@@ -217,7 +217,7 @@ final class Assembly {
         OldGenerationWatch.ofProcess(operations)
                 .ifPresent(watch -> timers.every(TimeUnit.SECONDS.toNanos(1), watch::turn));
         if (lifecycle.ownsProcess()) {
-            Scheduling.compilers(operations, log)
+            ThreadScheduling.compilers(operations, log)
                     .forEach(compiler -> timers.until(TimeUnit.SECONDS.toNanos(1), compiler::turn));
         }
         var _ = member.loops().startOne(timers);

@@ -34,7 +34,7 @@ import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.server.state.storage.StorageCheck;
-import dev.plinth.server.threads.Scheduling;
+import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.server.tls.PeerSecurity;
 import dev.plinth.walio.WritePath;
 import dev.plinth.walio.check.LinuxSystemView;
@@ -126,7 +126,7 @@ public final class Bootstrap {
                     SocketLoops.open(
                             Math.min(4, Runtime.getRuntime().availableProcessors()),
                             config.listeners().reusePort(),
-                            Scheduling::urgently);
+                            ThreadScheduling::urgently);
             parts.onClose("sockets", sockets);
             parts.onClose("successor", context.onFilesClosed()::run);
             SocketTable table = context.inheritance().sockets();

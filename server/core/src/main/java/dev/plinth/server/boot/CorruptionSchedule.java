@@ -139,24 +139,24 @@ final class CorruptionSchedule {
 
     /**
      * A check never runs twice at the same time, but it does not wait for the other one. A store
-     * that may rest seldom checks the same state again, because a check wakes all its members. It
-     * must do so at times, since a member may have been away, or its files may have changed.
+     * that may quiesce seldom checks the same state again, because a check wakes all its members.
+     * It must do so at times, since a member may have been away, or its files may have changed.
      */
     private void schedule(Timers timers, long intervalNanos, Check check, Executor background) {
         AtomicBoolean isRunning = new AtomicBoolean();
         AtomicLong checkedIndex = new AtomicLong(-1);
         AtomicLong skipped = new AtomicLong();
-        long skipsMax = RECHECK_NANOS / Math.max(intervalNanos, Timers.REST_NANOS);
+        long skipsMax = RECHECK_NANOS / Math.max(intervalNanos, Timers.QUIESCENT_NANOS);
         timers.every(
                 intervalNanos,
                 () -> {
                     boolean isLeader = member.leaderId() == member.memberId();
                     boolean isChecked =
-                            timers.mayRest()
+                            timers.mayQuiesce()
                                     && checkedIndex.get() == member.appliedIndex()
                                     && skipped.incrementAndGet() < skipsMax;
                     if (isLeader && !isChecked && isRunning.compareAndSet(false, true)) {
-                        if (timers.mayRest()) {
+                        if (timers.mayQuiesce()) {
                             checkedIndex.set(member.appliedIndex());
                             skipped.set(0);
                         }

@@ -12,7 +12,7 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.MarkFile;
-import dev.plinth.server.threads.Scheduling;
+import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.server.tls.ListenerSecurity;
 import dev.plinth.server.tls.ServerTls;
 import dev.plinth.text.GoDuration;
@@ -111,7 +111,7 @@ final class DamagedStart {
     private void respondFor(long nanos) throws StartException {
         try (RunningParts parts = new RunningParts(log)) {
             SocketLoops sockets =
-                    SocketLoops.open(1, config.listeners().reusePort(), Scheduling::urgently);
+                    SocketLoops.open(1, config.listeners().reusePort(), ThreadScheduling::urgently);
             parts.onClose("sockets", sockets);
             ExecutorService lookups = Executors.newVirtualThreadPerTaskExecutor();
             parts.onClose("lookups", lookups::shutdownNow);

@@ -140,7 +140,7 @@ final class PeriodicTasks {
         Timers timers = new Timers(clock);
         consensus.onActivity(timers::noteActivity);
         timers.every(500 * MILLI, leases::turn);
-        timers.restAtMost(() -> engine.lessor().idleNanos(clock.monotonicNanos()));
+        timers.quiesceAtMost(() -> engine.lessor().idleNanos(clock.monotonicNanos()));
         timers.every(500 * MILLI, services.memory().share()::refresh);
         timers.every(SECOND, auth.tokens()::sweep);
         AutoCompaction compaction = autoCompaction(local);

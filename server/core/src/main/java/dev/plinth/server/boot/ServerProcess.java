@@ -28,7 +28,7 @@ import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.observability.SinkLoggerFinder;
-import dev.plinth.server.threads.Scheduling;
+import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.text.Secrets;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
@@ -75,7 +75,7 @@ final class ServerProcess {
     }
 
     private int run(List<String> arguments) {
-        WarmUp.threads().newThread(() -> Scheduling.lowerCompiler(log)).start();
+        WarmUp.threads().newThread(() -> ThreadScheduling.lowerCompiler(log)).start();
         FlagTable table = FlagTable.standard();
         FlagParser.Result parsed;
         try {
@@ -217,7 +217,7 @@ final class ServerProcess {
                 if (takeOver != null) {
                     takeOver.memberStarted(lifecycle.serving());
                 }
-                WarmUp.threads().newThread(() -> Scheduling.setSlices(log)).start();
+                WarmUp.threads().newThread(() -> ThreadScheduling.setSlices(log)).start();
                 int code = lifecycle.awaitEnd(parts);
                 if (handOver.isComplete() || !lifecycle.isToStartAgain()) {
                     return code;

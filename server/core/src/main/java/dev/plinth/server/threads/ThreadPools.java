@@ -43,7 +43,7 @@ public final class ThreadPools {
         return ending(
                 "transfers",
                 Executors.newCachedThreadPool(
-                        work -> threads.newThread(Scheduling.inBackground(work))));
+                        work -> threads.newThread(ThreadScheduling.inBackground(work))));
     }
 
     /**
@@ -103,7 +103,7 @@ public final class ThreadPools {
     /** For threads with long work, which requests may interrupt. */
     private ThreadFactory patient(String prefix) {
         ThreadFactory threads = named(prefix);
-        return work -> threads.newThread(Scheduling.patiently(work));
+        return work -> threads.newThread(ThreadScheduling.patiently(work));
     }
 
     private ThreadFactory named(String prefix) {

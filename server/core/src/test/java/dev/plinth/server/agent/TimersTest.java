@@ -26,20 +26,20 @@ class TimersTest {
     }
 
     @Test
-    void restEndsWithActivityOrAtItsLimit() {
+    void quiescenceEndsWithActivityOrAtItsLimit() {
         AtomicLong now = new AtomicLong();
         AtomicLong limit = new AtomicLong(Long.MAX_VALUE);
         AtomicInteger wakes = new AtomicInteger();
         Timers timers = new Timers(TestClock.ofNanos(now::get));
         timers.every(Timers.STEP_NANOS / 3, () -> {});
-        timers.restAtMost(limit::get);
-        timers.restWhenIdle(Timers.AWAKE_NANOS / Timers.STEP_NANOS, wakes::incrementAndGet);
+        timers.quiesceAtMost(limit::get);
+        timers.quiesceWhenIdle(Timers.AWAKE_NANOS / Timers.STEP_NANOS, wakes::incrementAndGet);
         timers.doWork();
         assertThat(timers.idleNanosMax()).isEqualTo(Timers.STEP_NANOS);
 
         now.set(Timers.AWAKE_NANOS);
         timers.doWork();
-        assertThat(timers.idleNanosMax()).isEqualTo(Timers.REST_NANOS);
+        assertThat(timers.idleNanosMax()).isEqualTo(Timers.QUIESCENT_NANOS);
         limit.set(3 * Timers.STEP_NANOS);
         assertThat(timers.idleNanosMax()).isEqualTo(3 * Timers.STEP_NANOS);
         limit.set(0);
@@ -55,16 +55,16 @@ class TimersTest {
 
     @Test
     void storesThatBecomeIdleTogetherTidyUpAtDifferentTimes() {
-        long loadEndNanos = 2 * Timers.REST_NANOS - Timers.STEP_NANOS;
+        long loadEndNanos = 2 * Timers.QUIESCENT_NANOS - Timers.STEP_NANOS;
         Set<Long> times = new HashSet<>();
         for (long store = 1; store <= 20; store++) {
             AtomicLong now = new AtomicLong();
             List<Long> runs = new ArrayList<>();
             Timers timers = new Timers(TestClock.ofNanos(now::get));
             timers.every(Timers.STEP_NANOS, () -> {});
-            timers.every(Timers.REST_NANOS, () -> runs.add(now.get()));
-            timers.restWhenIdle(store, () -> {});
-            for (; now.get() < 4 * Timers.REST_NANOS; now.addAndGet(timers.idleNanosMax())) {
+            timers.every(Timers.QUIESCENT_NANOS, () -> runs.add(now.get()));
+            timers.quiesceWhenIdle(store, () -> {});
+            for (; now.get() < 4 * Timers.QUIESCENT_NANOS; now.addAndGet(timers.idleNanosMax())) {
                 if (now.get() < loadEndNanos) {
                     timers.noteActivity();
                 }
@@ -80,7 +80,7 @@ class TimersTest {
         AtomicInteger turns = new AtomicInteger();
         Timers timers = new Timers(TestClock.STOPPED);
         timers.until(10, () -> turns.incrementAndGet() == 2);
-        timers.restWhenIdle(0, () -> {});
+        timers.quiesceWhenIdle(0, () -> {});
         timers.doWork();
         timers.noteActivity();
         assertThat(timers.idleNanosMax()).isZero();

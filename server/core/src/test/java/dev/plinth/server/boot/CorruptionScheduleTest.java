@@ -71,7 +71,7 @@ class CorruptionScheduleTest {
     void idleKeyspaceIsComparedAgainAfterSixHours() {
         FakeMember member = new FakeMember();
         Timers timers = new Timers(TestClock.ofNanos(now::get));
-        timers.restWhenIdle(0, () -> {});
+        timers.quiesceWhenIdle(0, () -> {});
         new CorruptionSchedule(
                         WholeMember.config(List.of("--corrupt-check-time=1m")),
                         member,

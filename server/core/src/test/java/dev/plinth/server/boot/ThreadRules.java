@@ -20,12 +20,12 @@ import org.jspecify.annotations.Nullable;
  *   <li>Only the log writer uses the log, and only the apply loop applies entries. If the member is
  *       alone, the raft loop's own thread may do both.
  *   <li>A socket's thread may apply small writes, but not within a turn of raft.
- *   <li>Only sockets and the apply loop run raft's turns as guests. Such a turn touches neither the
+ *   <li>Only sockets and the apply loop run raft's turns inline. Such a turn touches neither the
  *       log nor the store, because they may block.
  * </ul>
  */
 final class ThreadRules {
-    private record Role(Loop thread, boolean isGuest) {}
+    private record Role(Loop thread, boolean isInline) {}
 
     @SuppressWarnings("ThreadLocalUsage") // one thread stands for the threads of several members
     private final ThreadLocal<@Nullable Role> role = new ThreadLocal<>();
@@ -40,7 +40,7 @@ final class ThreadRules {
         return run(new Role(thread, false), work);
     }
 
-    int runAsGuest(IntSupplier raftTurn) {
+    int runInline(IntSupplier raftTurn) {
         Role host = role.get();
         if (host == null || !(isOn(Loop.SOCKET) || isOn(Loop.APPLY))) {
             throw new AssertionError(host + " must not run raft's turns");
@@ -48,7 +48,7 @@ final class ThreadRules {
         return run(new Role(host.thread(), true), raftTurn);
     }
 
-    int applyAsGuest(IntSupplier applyTurn) {
+    int applyInline(IntSupplier applyTurn) {
         if (!new Role(Loop.SOCKET, false).equals(role.get())) {
             throw new AssertionError(role.get() + " must not run the apply loop's turns");
         }
@@ -82,7 +82,7 @@ final class ThreadRules {
     void requireWorker(Loop worker) {
         Role now = role.get();
         boolean isOwner = isOn(worker) || (isOn(Loop.RAFT) && isAlone.getAsBoolean());
-        if (now == null || now.isGuest() || !isOwner) {
+        if (now == null || now.isInline() || !isOwner) {
             throw new AssertionError(now + " must not do the work of " + worker);
         }
     }

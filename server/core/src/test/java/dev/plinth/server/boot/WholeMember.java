@@ -7,9 +7,9 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.ShortcutStatus;
 import dev.plinth.server.agent.Agent;
-import dev.plinth.server.agent.RaftTurns;
+import dev.plinth.server.agent.CallerRunsAgent;
+import dev.plinth.server.agent.InlineRaftRunner;
 import dev.plinth.server.agent.RaftWaker;
-import dev.plinth.server.agent.SharedAgent;
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.boot.engine.DamageSetup;
 import dev.plinth.server.boot.engine.Engine;
@@ -178,8 +178,8 @@ public final class WholeMember {
     private static final int REQUEST_BYTES_MAX = 1 << 20;
 
     private final ThreadRules rules;
-    private final SharedAgent raft;
-    private final SharedAgent apply;
+    private final CallerRunsAgent raft;
+    private final CallerRunsAgent apply;
     private final RunningParts parts;
     private final Engine engine;
     private final Consensus consensus;
@@ -205,15 +205,15 @@ public final class WholeMember {
             Timers timers) {
         this.rules = rules;
         this.raft =
-                new SharedAgent(
+                new CallerRunsAgent(
                         consensus.raftLoop(),
-                        () -> rules.runAsGuest(consensus.raftLoop()::doWorkAsGuest),
-                        WholeMember::guestFailed);
+                        () -> rules.runInline(consensus.raftLoop()::doWorkInline),
+                        WholeMember::inlineTurnFailed);
         this.apply =
-                new SharedAgent(
+                new CallerRunsAgent(
                         consensus.applyLoop(),
-                        () -> rules.applyAsGuest(consensus.applyLoop()::doWorkAsGuest),
-                        WholeMember::guestFailed);
+                        () -> rules.applyInline(consensus.applyLoop()::doWorkInline),
+                        WholeMember::inlineTurnFailed);
         this.parts = parts;
         this.engine = engine;
         this.consensus = consensus;
@@ -224,11 +224,11 @@ public final class WholeMember {
     }
 
     /** The caller may have thrown this to end the member in the middle of a turn. */
-    private static void guestFailed(String name, Throwable cause) {
+    private static void inlineTurnFailed(String name, Throwable cause) {
         if (cause instanceof RuntimeException unchecked) {
             throw unchecked;
         }
-        throw new IllegalStateException(name + " failed on a guest", cause);
+        throw new IllegalStateException(name + " failed in an inline turn", cause);
     }
 
     /** Parses the configuration from flags. */
@@ -505,7 +505,8 @@ public final class WholeMember {
         consensus.connect(
                 transport,
                 withBatchHook(
-                        new RaftTurns(raft, apply, wakeRaft, List.of(socket), Integer.MAX_VALUE)),
+                        new InlineRaftRunner(
+                                raft, apply, wakeRaft, List.of(socket), Integer.MAX_VALUE)),
                 () -> waker.accept(Loop.WAL),
                 () -> waker.accept(Loop.APPLY));
         consensus.begin();

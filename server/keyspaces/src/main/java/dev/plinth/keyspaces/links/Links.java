@@ -86,8 +86,8 @@ public final class Links {
     }
 
     /**
-     * Makes a replica's transport. With it, the replica may rest: see {@link Consensus#letRest}.
-     * Close an earlier one of the same keyspace first. Any thread.
+     * Makes a replica's transport. With it, the replica may rest: see {@link
+     * Consensus#allowQuiescence}. Close an earlier one of the same keyspace first. Any thread.
      */
     public LinkedReplica attach(
             long clusterId,

@@ -228,7 +228,7 @@ final class RunningReplica implements Replica {
         timers.every(DAMAGE_CHECK_NANOS, this::checkDamage);
         timers.every(DAMAGE_CHECK_NANOS, this::checkRoom);
         AgentRunner.Driver driver = agents.drive(timers, AgentRunner.Work.UPKEEP);
-        timers.restWhenIdle(clusterId(), driver::wake);
+        timers.quiesceWhenIdle(clusterId(), driver::wake);
         driver.start();
         parts.onClose(timers.name(), driver);
     }

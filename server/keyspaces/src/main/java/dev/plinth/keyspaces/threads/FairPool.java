@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.threads;
 
-import dev.plinth.server.threads.Scheduling;
+import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -288,7 +288,7 @@ final class FairPool implements AutoCloseable {
             }
             boolean isCrowded = now - crowdedUntilNanos < 0;
             boolean hasRoom = hasRoom(now, isFull, isCrowded);
-            if (hasRoom && idle.isEmpty() && Scheduling.isInBackground()) {
+            if (hasRoom && idle.isEmpty() && ThreadScheduling.isInBackground()) {
                 // A new thread would inherit the low priority, and could never raise it again.
                 alarms.execute(this::dispatchAgain);
                 return;

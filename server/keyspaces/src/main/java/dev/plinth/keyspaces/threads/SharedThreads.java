@@ -8,8 +8,8 @@ import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.threads.CallThreads;
-import dev.plinth.server.threads.Scheduling;
 import dev.plinth.server.threads.ThreadPools;
+import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.walio.io.Clock;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.ArrayList;
@@ -83,7 +83,7 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         this.clock = clock;
         cores = Math.max(2, processors);
         halfOfCores = cores / 2;
-        alarms = new ScheduledThreadPoolExecutor(1, threads("alarm", Scheduling::urgently));
+        alarms = new ScheduledThreadPoolExecutor(1, threads("alarm", ThreadScheduling::urgently));
         alarms.setRemoveOnCancelPolicy(true);
         alarms.prestartCoreThread();
         lateTurns =
@@ -122,21 +122,21 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     }
 
     private FairPool urgent(String name, FairPool.Limits limits) {
-        return pool(limits, threads(name, Scheduling::urgently));
+        return pool(limits, threads(name, ThreadScheduling::urgently));
     }
 
     private FairPool patient(String name, FairPool.Limits limits) {
-        return pool(limits, threads(name, Scheduling::patiently));
+        return pool(limits, threads(name, ThreadScheduling::patiently));
     }
 
     /** One keyspace's flushes, compactions and snapshots must give way to the others' calls. */
     private FairPool background(String name, FairPool.Limits limits) {
-        return pool(limits, threads(name, Scheduling::inBackground));
+        return pool(limits, threads(name, ThreadScheduling::inBackground));
     }
 
     private Thread computingThread(Runnable work) {
         return new ComputingThread(
-                Scheduling.inBackground(work),
+                ThreadScheduling.inBackground(work),
                 () -> (double) computations.running() / Math.max(2, halfOfCores),
                 clock,
                 LockSupport::parkNanos);

@@ -106,7 +106,7 @@ class RestSimulationTest {
     private void assertRest(List<SimulatedReplica> some) {
         long before = activity(some);
         net.run(3 * SECOND);
-        assertThat(some).allMatch(SimulatedReplica::isResting);
+        assertThat(some).allMatch(SimulatedReplica::isQuiescent);
         assertThat(activity(some)).as("messages and turns at rest").isEqualTo(before);
     }
 
@@ -234,7 +234,7 @@ class RestSimulationTest {
         for (SimulatedReplica replica : all()) {
             assertDone(replica.put(), 15 * MILLI);
             net.run(120 * MILLI);
-            assertThat(all()).allMatch(SimulatedReplica::isResting);
+            assertThat(all()).allMatch(SimulatedReplica::isQuiescent);
             assertThat(replica.consensus().raftLoop().shortcuts()).hasToString("IN_USE");
             assertThat(leader(all()).member().progress().values())
                     .allMatch(each -> each.match() == replica.member().appliedIndex());

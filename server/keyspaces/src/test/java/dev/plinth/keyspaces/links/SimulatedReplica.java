@@ -75,8 +75,8 @@ final class SimulatedReplica {
         return consensus().member();
     }
 
-    boolean isResting() {
-        return consensus().raftLoop().isResting();
+    boolean isQuiescent() {
+        return consensus().raftLoop().isQuiescent();
     }
 
     boolean leads() {
@@ -122,7 +122,7 @@ final class SimulatedReplica {
         }
         member = opened;
         due.clear();
-        consensus().letRest();
+        consensus().allowQuiescence();
         consensus().shareTicks(host.ticks);
         consensus().shortenFirstElection();
         opened.begin(loop -> wake(opened, loop));

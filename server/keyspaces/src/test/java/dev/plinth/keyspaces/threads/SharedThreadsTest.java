@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.AgentAdapter;
 import dev.plinth.server.agent.AgentRunner;
-import dev.plinth.server.agent.TurnAgent;
 import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.observability.Log;
@@ -61,7 +61,7 @@ class SharedThreadsTest {
         AgentRunner.Driver driver =
                 owner.agents()
                         .drive(
-                                new TurnAgent(
+                                new AgentAdapter(
                                         "agent", _ -> turn.getAsInt(), clock, () -> pauseNanos),
                                 AgentRunner.Work.APPLY);
         driver.start();

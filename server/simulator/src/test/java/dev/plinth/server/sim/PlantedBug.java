@@ -187,7 +187,7 @@ public enum PlantedBug {
     /** A socket's thread applies entries of any kind. */
     SOCKET_APPLIES_SLOW_ENTRY(
             in(
-                    "dev.plinth.server.replication.consensus.GuestLimits",
+                    "dev.plinth.server.replication.consensus.InlineApplyLimits",
                     "admits",
                     returning("isSmall", 1))),
 

@@ -2,12 +2,12 @@ package dev.plinth.server.boot.engine;
 
 import dev.plinth.mvcc.watch.WatchHub;
 import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.AgentAdapter;
 import dev.plinth.server.agent.AgentRunner;
 import dev.plinth.server.agent.AgentRunner.Driver;
 import dev.plinth.server.agent.AgentRunner.Work;
-import dev.plinth.server.agent.RaftTurns;
-import dev.plinth.server.agent.SharedAgent;
-import dev.plinth.server.agent.TurnAgent;
+import dev.plinth.server.agent.CallerRunsAgent;
+import dev.plinth.server.agent.InlineRaftRunner;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.ApplyLoop;
@@ -65,7 +65,7 @@ public final class Loops {
                     new CommitTurn(engine.backend(), clock, consensus.timeline(), metrics),
                     new CompactionTimer(
                             engine.store(), clock, consensus.timeline().compaction(), metrics),
-                    new TurnAgent(
+                    new AgentAdapter(
                             "watch-syncer",
                             hub::doWork,
                             clock,
@@ -104,16 +104,16 @@ public final class Loops {
         agents.committer().onWork(committer::wake);
         engine.store().compactor().onWork(compactor::wake);
         engine.store().watchHub().onWork(watches::wake);
-        SharedAgent applier = withGuests(agents.apply(), agents.apply()::doWorkAsGuest);
+        CallerRunsAgent applier = callerRuns(agents.apply(), agents.apply()::doWorkInline);
         Driver apply = runner.drive(applier, Work.APPLY);
         applier.wakeWith(apply::wake);
         Driver wal = runner.drive(agents.wal(), Work.LOG);
-        SharedAgent shared = withGuests(agents.raft(), agents.raft()::doWorkAsGuest);
+        CallerRunsAgent shared = callerRuns(agents.raft(), agents.raft()::doWorkInline);
         Driver raft = runner.drive(shared, Work.RAFT);
         shared.wakeWith(raft::wake);
         consensus.connect(
                 transport,
-                new RaftTurns(shared, applier, raft::wake, sockets, runner.socketTasksMax()),
+                new InlineRaftRunner(shared, applier, raft::wake, sockets, runner.socketTasksMax()),
                 wal::wake,
                 apply::wake);
         parts.onClose("apply turns of other threads", applier::stop);
@@ -135,8 +135,8 @@ public final class Loops {
         return driver::wake;
     }
 
-    private SharedAgent withGuests(Agent agent, IntSupplier guestWork) {
-        return new SharedAgent(
-                agent, () -> runner.hasFailed() ? 0 : guestWork.getAsInt(), runner::agentFailed);
+    private CallerRunsAgent callerRuns(Agent agent, IntSupplier inlineWork) {
+        return new CallerRunsAgent(
+                agent, () -> runner.hasFailed() ? 0 : inlineWork.getAsInt(), runner::agentFailed);
     }
 }

@@ -1,7 +1,7 @@
 package dev.plinth.server.boot.warmup;
 
 import dev.plinth.mvcc.backend.BackendOptions;
-import dev.plinth.server.agent.OwnThreads;
+import dev.plinth.server.agent.DedicatedThreads;
 import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.config.ConfigException;
@@ -186,8 +186,9 @@ final class ScratchCluster implements AutoCloseable {
         ThreadPools pools = new ThreadPools(parts, 1, THREADS);
         CallThreads calls = pools.calls();
         // If a loop fails, calls get no response, which ends the warm-up.
-        OwnThreads agents =
-                new OwnThreads((_, _) -> {}, Runtime.getRuntime().availableProcessors(), THREADS);
+        DedicatedThreads agents =
+                new DedicatedThreads(
+                        (_, _) -> {}, Runtime.getRuntime().availableProcessors(), THREADS);
         MemberThreads threads =
                 new MemberThreads(
                         pools.passwords(), pools.transfers(), () -> calls, agents, sockets.group());

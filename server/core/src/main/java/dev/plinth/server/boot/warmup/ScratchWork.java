@@ -5,7 +5,7 @@ import dev.plinth.server.clients.gateway.HttpGateway;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.threads.Scheduling;
+import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -72,12 +72,12 @@ final class ScratchWork implements WarmUp.Work {
             if (!hasMember) {
                 // Only now, because this cannot be undone: on a machine that never has an idle
                 // core, the member starts cold, and needs its compilers.
-                Scheduling.settleCompilers(log);
+                ThreadScheduling.settleCompilers(log);
             }
             run(ScratchCluster.Shape.of(real, isAlone), ROUNDS, pace);
         }
         // The virtual machine has no event for this.
-        while (Scheduling.isOptimizing()) {
+        while (ThreadScheduling.isOptimizing()) {
             require(isWanted);
             Thread.sleep(COMPILER_POLL);
         }

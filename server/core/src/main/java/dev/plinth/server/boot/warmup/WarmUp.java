@@ -5,7 +5,7 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.lifecycle.Warmth;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.threads.Scheduling;
+import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
@@ -198,7 +198,7 @@ public final class WarmUp {
      */
     private Future<?> start(Calls calls) {
         CompletableFuture<Void> result = new CompletableFuture<>();
-        Thread thread = threads().newThread(Scheduling.patiently(() -> make(calls, result)));
+        Thread thread = threads().newThread(ThreadScheduling.patiently(() -> make(calls, result)));
         try {
             Runtime.getRuntime().addShutdownHook(threads().newThread(() -> stop(thread)));
             thread.start();

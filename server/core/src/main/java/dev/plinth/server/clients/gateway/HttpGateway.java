@@ -22,7 +22,7 @@ import dev.plinth.server.clients.status.Site;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.rpc.Headers;
-import dev.plinth.server.threads.LoopTurns;
+import dev.plinth.server.threads.EventLoopThrottle;
 import dev.plinth.server.tls.RemoteIdentity;
 import dev.plinth.text.JsonStrings;
 import dev.plinth.walio.io.SystemClock;
@@ -56,7 +56,7 @@ public final class HttpGateway implements DispatchedHttp {
     private static final Pattern METADATA_NAME = Pattern.compile("[0-9a-z_.-]+");
     private static final Pattern TIMEOUT = Pattern.compile("[0-9]{1,18}[HMSmun]");
 
-    // For the HTTP/1.1 connections of this store; see LoopTurns.
+    // For the HTTP/1.1 connections of this store; see EventLoopThrottle.
     static final int REQUESTS_PER_ROUND = 8;
     private static final long NANOS_PER_EXTRA = 500_000;
 
@@ -71,8 +71,8 @@ public final class HttpGateway implements DispatchedHttp {
     private final Dialect dialect;
     private final List<Site> sites;
     private final JsonShape.Shapes shapes = new JsonShape.Shapes();
-    private final LoopTurns turns = newTurns();
-    private final LoopTurns vitalTurns = newTurns();
+    private final EventLoopThrottle turns = newTurns();
+    private final EventLoopThrottle vitalTurns = newTurns();
     private final Executor background;
     private final Executor parsers;
 
@@ -120,8 +120,8 @@ public final class HttpGateway implements DispatchedHttp {
         return (isVital ? vitalTurns : turns).take(loop, begin);
     }
 
-    private static LoopTurns newTurns() {
-        return new LoopTurns(
+    private static EventLoopThrottle newTurns() {
+        return new EventLoopThrottle(
                 REQUESTS_PER_ROUND, NANOS_PER_EXTRA, new SystemClock()::monotonicNanos);
     }
 

@@ -2,7 +2,7 @@ package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.clients.listener.PlainHttp;
-import dev.plinth.server.threads.LoopTurns;
+import dev.plinth.server.threads.EventLoopThrottle;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -66,7 +66,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
             return 0;
         }
 
-        /** Returns false if a request must wait; see {@link LoopTurns#take}. */
+        /** Returns false if a request must wait; see {@link EventLoopThrottle#take}. */
         default boolean takesTurn(HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
             return true;
         }

@@ -6,8 +6,8 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.SinkLoggerFinder;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.sockets.ListeningSocket;
+import dev.plinth.server.threads.EventLoopThrottle;
 import dev.plinth.server.threads.FairReads;
-import dev.plinth.server.threads.LoopTurns;
 import dev.plinth.server.tls.ServerTls;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.channel.Channel;
@@ -92,7 +92,7 @@ public final class ClientListener implements AutoCloseable {
                         options.keepAliveTimeoutNanos(),
                         options.memory().isTight(),
                         streamsMaxWarning(options.concurrentStreamsMax()));
-        LoopTurns turns = HandshakeTurn.newTurns();
+        EventLoopThrottle turns = HandshakeThrottle.newTurns();
         FairReads reads = new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock());
         Function<Destination, ProtocolSniffer> sniffers =
                 chosen ->
@@ -117,7 +117,7 @@ public final class ClientListener implements AutoCloseable {
                         return;
                     }
                     if (tls != null) {
-                        connection.pipeline().addLast(new HandshakeTurn(turns));
+                        connection.pipeline().addLast(new HandshakeThrottle(turns));
                     }
                     Routing.begin(
                             connection,

@@ -7,7 +7,7 @@ import dev.plinth.raft.Entry;
 import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.server.agent.Agent;
-import dev.plinth.server.agent.Baton;
+import dev.plinth.server.agent.AgentLock;
 import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.ClusterView;
@@ -61,8 +61,8 @@ public final class ApplyLoop implements Agent {
         /** The cluster was downgraded to an earlier version. */
         void versionLowered(ClusterView before, ClusterView after);
 
-        /** A guest has applied entries, which changed only keys. This must not block. */
-        void guestApplied(long appliedIndex);
+        /** An inline turn has applied entries, which changed only keys. This must not block. */
+        void appliedInline(long appliedIndex);
 
         /** All entries of this turn were applied. */
         void batchApplied(long appliedIndex);
@@ -90,8 +90,8 @@ public final class ApplyLoop implements Agent {
     /** Gets the first index of each batch, before it is applied. */
     private final LongConsumer onBatch;
 
-    /** Null if any entry may make a checkpoint due, which guests must not wait for. */
-    private final @Nullable GuestLimits guests;
+    /** Null if any entry may make a checkpoint due, which an inline turn must not wait for. */
+    private final @Nullable InlineApplyLimits inlineLimits;
 
     /** An empty list stands for {@link #install}. The log writer hands over one at a time. */
     private final MpscQueue<List<Entry>> queue = new MpscQueue<>(QUEUE_MAX);
@@ -119,10 +119,10 @@ public final class ApplyLoop implements Agent {
     private @Nullable RaftLoop raft;
     private @Nullable Events events;
     private Runnable waker = () -> {};
-    private final Baton baton = new Baton();
+    private final AgentLock agentLock = new AgentLock();
     private final BooleanSupplier hasWork = this::hasQueued;
     private final IntSupplier turn = this::applyQueued;
-    private final IntSupplier guestTurn = this::applySmall;
+    private final IntSupplier inlineTurn = this::applySmall;
     private ClusterView lastView;
     private long appliedBytes;
     private volatile long appliedTerm;
@@ -134,14 +134,14 @@ public final class ApplyLoop implements Agent {
             Membership membership,
             AppliedIndex applied,
             RaftInbox inbox,
-            @Nullable GuestLimits guests,
+            @Nullable InlineApplyLimits inlineLimits,
             MemberChanges changes,
             SnapshotInstaller installer,
             LongConsumer onBatch,
             Log log) {
         this.backend = backend;
         this.inbox = inbox;
-        this.guests = guests;
+        this.inlineLimits = inlineLimits;
         this.changes = changes;
         this.installer = installer;
         this.membership = membership;
@@ -289,27 +289,27 @@ public final class ApplyLoop implements Agent {
 
     @Override
     public int doWork() {
-        return baton.turn(hasWork, turn, waker);
+        return agentLock.turn(hasWork, turn, waker);
     }
 
     /** A turn on a socket's thread. It wakes the loop's own thread for what it leaves. */
-    public int doWorkAsGuest() {
-        return baton.turn(hasWork, guestTurn, waker);
+    public int doWorkInline() {
+        return agentLock.turn(hasWork, inlineTurn, waker);
     }
 
     private int applySmall() {
         int done = 0;
         for (List<Entry> next = queue.peek(); next != null && !isStalled; next = queue.peek()) {
-            if (guests == null
-                    || done + next.size() > GuestLimits.ENTRIES_MAX
-                    || !guests.admits(next)
+            if (inlineLimits == null
+                    || done + next.size() > InlineApplyLimits.ENTRIES_MAX
+                    || !inlineLimits.admits(next)
                     || !backend.tryBeginEntries()) {
                 break;
             }
             var _ = queue.poll();
-            done += applyAll(next, /* isGuest= */ true);
-            events().guestApplied(applied.get());
-            guests.applied();
+            done += applyAll(next, /* isInline= */ true);
+            events().appliedInline(applied.get());
+            inlineLimits.applied();
         }
         return done;
     }
@@ -332,7 +332,7 @@ public final class ApplyLoop implements Agent {
                 waiting.done().run();
                 done++;
             } else {
-                done += applyAll(entries, /* isGuest= */ false);
+                done += applyAll(entries, /* isInline= */ false);
             }
         }
         if (done > 0 && !isStalled) {
@@ -357,7 +357,7 @@ public final class ApplyLoop implements Agent {
         return 1;
     }
 
-    private int applyAll(List<Entry> entries, boolean isGuest) {
+    private int applyAll(List<Entry> entries, boolean isInline) {
         onBatch.accept(entries.getFirst().index());
         try {
             try {
@@ -365,7 +365,7 @@ public final class ApplyLoop implements Agent {
                     applyEntry(entries.get(i));
                 }
             } finally {
-                if (isGuest) {
+                if (isInline) {
                     backend.endMaintenance();
                 }
             }

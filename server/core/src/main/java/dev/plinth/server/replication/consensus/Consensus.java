@@ -158,7 +158,7 @@ public final class Consensus implements AutoCloseable {
     private final ProposalQueue proposals;
     private final ForwardedProposals forwarded;
     private final RaftInbox inbox;
-    private final Rest rest;
+    private final Quiescence quiescence;
     private final PeerInput peers;
     private final RaftLoop raft;
     private final SnapshotKeeper snapshots;
@@ -241,14 +241,15 @@ public final class Consensus implements AutoCloseable {
             publisher.addListener(inbox::follow);
         }
         changes = new MemberChanges(inbox, publisher, wal);
-        GuestLimits guests = settings.snapshots().isExact() ? null : new GuestLimits(clock);
+        InlineApplyLimits inlineLimits =
+                settings.snapshots().isExact() ? null : new InlineApplyLimits(clock);
         apply =
                 new ApplyLoop(
                         parts.backend(),
                         membership,
                         applied,
                         inbox,
-                        guests,
+                        inlineLimits,
                         changes,
                         parts.installer(),
                         index -> timeline.applying().mark(index, clock.monotonicNanos()),
@@ -265,7 +266,7 @@ public final class Consensus implements AutoCloseable {
                         settings.waiting(),
                         MessageReceiver.PROPOSAL_WAIT_NANOS_MAX,
                         log);
-        rest = new Rest(node, publisher, settings.electionTicks(), this::needsTicks);
+        quiescence = new Quiescence(node, publisher, settings.electionTicks(), this::needsTicks);
         peers =
                 new PeerInput(
                         inbox,
@@ -275,7 +276,7 @@ public final class Consensus implements AutoCloseable {
                         forwarded,
                         new EndedLeader(settings.isPreVote(), settings.electionTicks()),
                         departure,
-                        rest,
+                        quiescence,
                         clock);
         proposals = new ProposalQueue(waiters, membership::isRemoved, clock, settings.waiting());
         LateHeartbeats heartbeats =
@@ -286,7 +287,8 @@ public final class Consensus implements AutoCloseable {
                         storage.hardState().commit(),
                         new RaftLoop.Timing(
                                 clock, settings.tickNanos(), settings.electionTicks(), timeline),
-                        new RaftLoop.Input(inbox, peers, proposals, backlog, changes, reads, rest),
+                        new RaftLoop.Input(
+                                inbox, peers, proposals, backlog, changes, reads, quiescence),
                         new RaftOutput(
                                 node.output(),
                                 inbox,
@@ -295,7 +297,7 @@ public final class Consensus implements AutoCloseable {
                                 apply,
                                 publisher,
                                 heartbeats,
-                                rest,
+                                quiescence,
                                 timeline.stored(),
                                 clock),
                         publisher,
@@ -336,18 +338,20 @@ public final class Consensus implements AutoCloseable {
      * members must do so, and their transport must call {@link MessageReceiver#contactChanged}.
      * Only before the start.
      */
-    public void letRest() {
-        rest.allow();
+    public void allowQuiescence() {
+        quiescence.allow();
         peers.amongMany(parts.membership().clusterId());
     }
 
-    /** Lets a member that may rest tick less often while many are awake. Only before the start. */
+    /**
+     * Lets a member that may quiesce tick less often while many are awake. Only before the start.
+     */
     public void shareTicks(TimerBudget budget) {
         raft.shareTicks(budget);
     }
 
     /**
-     * Lets a member that may rest campaign as soon as it is in contact with a majority. Without
+     * Lets a member that may quiesce campaign as soon as it is in contact with a majority. Without
      * pre-vote, it still waits for the timeout, because an early campaign could depose a leader.
      */
     public void shortenFirstElection() {
@@ -491,7 +495,7 @@ public final class Consensus implements AutoCloseable {
                     }
 
                     @Override
-                    public void guestApplied(long appliedIndex) {
+                    public void appliedInline(long appliedIndex) {
                         snapshots.trim(appliedIndex, raft.confirmedIndex());
                         settings.backlog().refresh();
                         onActivity.run();
@@ -499,7 +503,7 @@ public final class Consensus implements AutoCloseable {
 
                     @Override
                     public void batchApplied(long appliedIndex) {
-                        guestApplied(appliedIndex);
+                        appliedInline(appliedIndex);
                         hooks.batchApplied();
                         snapshots.saveIfUrgent(appliedIndex);
                     }

@@ -37,8 +37,8 @@ public interface MessageReceiver {
 
     /**
      * Reports that {@link PeerTransport#connectedSinceNanos} has changed for some member. A
-     * transport for groups that rest must do so after each change, in order with the messages that
-     * it passes on, and must count lost data as an interruption.
+     * transport for groups that quiesce must do so after each change, in order with the messages
+     * that it passes on, and must count lost data as an interruption.
      */
     default void contactChanged() {}
 

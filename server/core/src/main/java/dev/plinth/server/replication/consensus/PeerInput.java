@@ -25,7 +25,7 @@ final class PeerInput implements MessageReceiver {
     private final Backlog backlog;
     private final EndedLeader endedLeader;
     private final Departure departure;
-    private final Rest rest;
+    private final Quiescence quiescence;
     private final LongPredicate isInContact;
     private final Clock clock;
     private final SnapshotDeliveries deliveries = new SnapshotDeliveries();
@@ -40,7 +40,7 @@ final class PeerInput implements MessageReceiver {
             ForwardedProposals forwarded,
             EndedLeader endedLeader,
             Departure departure,
-            Rest rest,
+            Quiescence quiescence,
             Clock clock) {
         this.inbox = inbox;
         this.publisher = publisher;
@@ -49,8 +49,8 @@ final class PeerInput implements MessageReceiver {
         this.forwarded = forwarded;
         this.endedLeader = endedLeader;
         this.departure = departure;
-        this.rest = rest;
-        this.isInContact = rest::isInContact;
+        this.quiescence = quiescence;
+        this.isInContact = quiescence::isInContact;
         this.clock = clock;
     }
 
@@ -60,7 +60,7 @@ final class PeerInput implements MessageReceiver {
         Arrival arrival = unused == null ? new Arrival() : unused;
         arrival.messages = messages;
         arrival.taken = taken;
-        arrival.contactEpoch = rest.contactEpoch();
+        arrival.contactEpoch = quiescence.contactEpoch();
         arrival.receivedNanos = clock.monotonicNanos();
         return inbox.offerFromPeer(arrival);
     }
@@ -82,7 +82,7 @@ final class PeerInput implements MessageReceiver {
                 } else if (isAccepted(node, message)) {
                     inbox.step(message);
                 }
-                rest.received(message, contactEpoch);
+                quiescence.received(message, contactEpoch);
             }
             taken.run();
             messages = List.of();
@@ -109,7 +109,7 @@ final class PeerInput implements MessageReceiver {
             case APP -> !wal.isBehind() && backlog.admitsAppend(message);
             case PRE_VOTE, VOTE ->
                     endedLeader.mayConsider(message) && endedLeader.givesWay(node, message);
-            case HEARTBEAT_RESP -> !rest.isCall(message);
+            case HEARTBEAT_RESP -> !quiescence.isCall(message);
             default -> true;
         };
     }
@@ -122,7 +122,8 @@ final class PeerInput implements MessageReceiver {
     @Override
     public void ended(long memberId) {
         inbox.hint(node ->
-                endedLeader.ended(node, memberId, publisher.members(), isInContact, rest::isCold));
+                endedLeader.ended(
+                        node, memberId, publisher.members(), isInContact, quiescence::isCold));
     }
 
     @Override
@@ -137,7 +138,7 @@ final class PeerInput implements MessageReceiver {
 
     @Override
     public void contactChanged() {
-        rest.contactChanged();
+        quiescence.contactChanged();
         inbox.wake();
     }
 

@@ -61,10 +61,10 @@ public final class RaftLoop implements Agent {
             Backlog backlog,
             MemberChanges changes,
             ReadIndexer reads,
-            Rest rest) {}
+            Quiescence quiescence) {}
 
     /** Stands for "never", without a risk of overflow. */
-    private static final long REST_NANOS = 3_600_000_000_000L;
+    private static final long QUIESCENT_NANOS = 3_600_000_000_000L;
 
     private final RawNode node;
     private final Clock clock;
@@ -77,7 +77,7 @@ public final class RaftLoop implements Agent {
     private final Backlog backlog;
     private final MemberChanges changes;
     private final ReadIndexer reads;
-    private final Rest rest;
+    private final Quiescence quiescence;
     private final RaftOutput output;
     private final StatusPublisher publisher;
     private final WalWriter wal;
@@ -103,7 +103,7 @@ public final class RaftLoop implements Agent {
     /** When the next turn is due even if nothing arrives. */
     private volatile long nextTurnNanos;
 
-    private volatile boolean isResting;
+    private volatile boolean isQuiescent;
     private volatile long committedIndex;
     private volatile long visibleIndex;
     private volatile long confirmedIndex;
@@ -137,13 +137,14 @@ public final class RaftLoop implements Agent {
         this.backlog = input.backlog();
         this.changes = input.changes();
         this.reads = input.reads();
-        this.rest = input.rest();
+        this.quiescence = input.quiescence();
         this.output = output;
         this.publisher = publisher;
         this.wal = wal;
         this.applied = applied;
         this.log = log;
-        this.stalls = new StalledDiskHandover(wal::writingNanos, electionNanos, rest::isCold, log);
+        this.stalls =
+                new StalledDiskHandover(wal::writingNanos, electionNanos, quiescence::isCold, log);
         this.nextTickNanos = clock.monotonicNanos() + tickNanos;
         this.nextTurnNanos = nextTickNanos;
     }
@@ -197,8 +198,8 @@ public final class RaftLoop implements Agent {
     }
 
     /** Whether the loop has stopped ticking, because its group is idle. Any thread. */
-    public boolean isResting() {
-        return isResting;
+    public boolean isQuiescent() {
+        return isQuiescent;
     }
 
     /** Whether raft took its shortcuts at the last tick, or why not. Any thread. */
@@ -230,7 +231,7 @@ public final class RaftLoop implements Agent {
 
     /** Call this after adding a waiter that only a tick would time out. */
     void waiterAdded() {
-        if (rest.isAllowed()) {
+        if (quiescence.isAllowed()) {
             inbox.wake();
         }
     }
@@ -321,13 +322,13 @@ public final class RaftLoop implements Agent {
 
     @Override
     public int doWork() {
-        return turn(/* isGuest= */ false);
+        return turn(/* isInline= */ false);
     }
 
     /** A turn on another thread than the loop's own. It never waits for a disk. */
-    public int doWorkAsGuest() {
+    public int doWorkInline() {
         long planned = nextTurnNanos;
-        int done = turn(/* isGuest= */ true);
+        int done = turn(/* isInline= */ true);
         if (nextTurnNanos - planned < 0) {
             // The loop's own thread would sleep too long.
             inbox.wake();
@@ -335,10 +336,10 @@ public final class RaftLoop implements Agent {
         return done;
     }
 
-    private int turn(boolean isGuest) {
+    private int turn(boolean isInline) {
         int done = runInbox() + campaignIfWanted();
         long now = clock.monotonicNanos();
-        if (isResting) {
+        if (isQuiescent) {
             nextTickNanos = now + tickNanos;
         } else if (now - tickDueNanos() >= 0) {
             tick(now);
@@ -350,7 +351,7 @@ public final class RaftLoop implements Agent {
         while (node.hasReady()) {
             work(node.output());
             if (!node.hasReady()) {
-                output.startWorkers(isGuest ? TurnPolicy.CLUSTER : inbox.policy());
+                output.startWorkers(isInline ? TurnPolicy.CLUSTER : inbox.policy());
             }
             done += 1 + runInbox();
         }
@@ -359,22 +360,22 @@ public final class RaftLoop implements Agent {
         if (commitTimes.endsAt(committedIndex)) {
             commitTimes.committed(clock.monotonicNanos());
         }
-        if (rest.isAllowed()) {
-            planRest(now);
+        if (quiescence.isAllowed()) {
+            planQuiescence(now);
         }
         return done;
     }
 
     /** Stops the ticks, or lets them go on. Either way, the next turn decides again. */
-    private void planRest(long now) {
-        boolean mayRest = rest.holds();
-        if (mayRest) {
+    private void planQuiescence(long now) {
+        boolean mayQuiesce = quiescence.holds();
+        if (mayQuiesce) {
             // No tick will do these.
             output.tick();
             publisher.publishProgress();
             shortcuts = node.shortcutStatus();
             output.forgetHeartbeats();
-            nextTurnNanos = now + REST_NANOS;
+            nextTurnNanos = now + QUIESCENT_NANOS;
             forgetBooking();
         } else if (budget != null && !isTickBooked) {
             isTickBooked = true;
@@ -383,7 +384,7 @@ public final class RaftLoop implements Agent {
                 nextTurnNanos = tickDueNanos();
             }
         }
-        isResting = mayRest;
+        isQuiescent = mayQuiesce;
     }
 
     /** Clients wait for a campaign, so the few ticks that lead up to it are never delayed. */
@@ -423,13 +424,13 @@ public final class RaftLoop implements Agent {
         proposals.forgetLate();
         revocations.forgetUpTo(applied.get());
         shortcuts = node.shortcutStatus();
-        rest.tick();
+        quiescence.tick();
         nextTickNanos += tickNanos;
         if (now - nextTickNanos >= 0) {
             // After a stall, skip the missed ticks. Running them all at once would start an
             // election. One of many groups does not even make up for the last one: they are late
             // because the processor is short, and two heartbeats in a row would only add to that.
-            nextTickNanos = rest.isAllowed() ? now + tickNanos : now;
+            nextTickNanos = quiescence.isAllowed() ? now + tickNanos : now;
         }
     }
 
@@ -548,7 +549,7 @@ public final class RaftLoop implements Agent {
     private void leaderMayHaveChanged(SoftState soft) {
         output.forgetHeartbeats();
         if (status().isLeader() && soft.role() != Role.LEADER) {
-            rest.leadershipLost();
+            quiescence.leadershipLost();
         }
         commitTimes.leaderChanged();
         revocations.forgetUpTo(Long.MAX_VALUE);

@@ -29,7 +29,7 @@ final class RaftOutput {
     private final ApplyLoop apply;
     private final StatusPublisher publisher;
     private final LateHeartbeats heartbeats;
-    private final Rest rest;
+    private final Quiescence quiescence;
     private final Track stored;
     private final Clock clock;
     private final AppendUrgency urgency = new AppendUrgency();
@@ -53,7 +53,7 @@ final class RaftOutput {
             ApplyLoop apply,
             StatusPublisher publisher,
             LateHeartbeats heartbeats,
-            Rest rest,
+            Quiescence quiescence,
             Track stored,
             Clock clock) {
         this.node = node;
@@ -63,14 +63,14 @@ final class RaftOutput {
         this.apply = apply;
         this.publisher = publisher;
         this.heartbeats = heartbeats;
-        this.rest = rest;
+        this.quiescence = quiescence;
         this.stored = stored;
         this.clock = clock;
     }
 
     void connect(PeerTransport peers) {
         transport = peers;
-        rest.connect(peers);
+        quiescence.connect(peers);
     }
 
     /** Passes on the append that was just taken from raft, and everything that follows it. */
@@ -121,7 +121,7 @@ final class RaftOutput {
             }
         }
         if (!outgoing.isEmpty()) {
-            rest.sending(outgoing);
+            quiescence.sending(outgoing);
             transport.send(outgoing);
             outgoing.clear();
         }
@@ -137,7 +137,7 @@ final class RaftOutput {
         }
         if (applying > 0) {
             boolean isTaken =
-                    (applying <= GuestLimits.ENTRIES_MAX && inbox.appliesSoon())
+                    (applying <= InlineApplyLimits.ENTRIES_MAX && inbox.appliesSoon())
                             || (applying <= APPLY_HERE_MAX && policy.runs(apply));
             if (!isTaken) {
                 apply.wake();

@@ -8,7 +8,7 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.StorageException;
 import dev.plinth.server.agent.Agent;
-import dev.plinth.server.agent.Baton;
+import dev.plinth.server.agent.AgentLock;
 import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.replication.proposals.Backlog;
 import dev.plinth.server.timeline.Track;
@@ -86,7 +86,7 @@ public final class WalWriter implements Agent {
     private @Nullable Message installing;
 
     private volatile boolean isInstalled;
-    private final Baton baton = new Baton();
+    private final AgentLock agentLock = new AgentLock();
     private final BooleanSupplier hasWork = this::hasQueued;
     private final IntSupplier turn = this::writeQueued;
     private HardState written;
@@ -240,7 +240,7 @@ public final class WalWriter implements Agent {
 
     @Override
     public int doWork() {
-        return baton.turn(hasWork, turn, waker);
+        return agentLock.turn(hasWork, turn, waker);
     }
 
     private int writeQueued() {

@@ -103,12 +103,12 @@ final class BusyLeaderTest {
     }
 
     @Test
-    void guestWakesTheLoopsThreadForTheEndOfTheGap() {
+    void inlineTurnWakesTheLoopsThreadForTheEndOfTheGap() {
         leader.consensus.connect(PeerTransport.NONE, () -> wakes.add("raft"), () -> {}, () -> {});
         leader.propose();
         wakes.clear();
-        raft.doWorkAsGuest();
-        raft.doWorkAsGuest();
+        raft.doWorkInline();
+        raft.doWorkInline();
         assertThat(wakes).containsExactly("raft");
     }
 

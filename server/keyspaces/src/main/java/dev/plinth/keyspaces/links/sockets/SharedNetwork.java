@@ -195,7 +195,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     public Attachment attach(
             Surroundings around, Engine engine, MemberCore core, RunningParts parts) {
         Consensus consensus = core.consensus();
-        consensus.letRest();
+        consensus.allowQuiescence();
         consensus.shareTicks(tickBudget);
         return attach(
                 new AttachedReplica.Parts(

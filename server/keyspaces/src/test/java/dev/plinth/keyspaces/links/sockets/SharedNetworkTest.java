@@ -37,7 +37,7 @@ import dev.plinth.server.state.snapshot.SnapshotSink;
 import dev.plinth.server.state.snapshot.SnapshotSource;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
-import dev.plinth.server.threads.Scheduling;
+import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.server.tls.PeerSecurity;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.SystemClock;
@@ -244,7 +244,7 @@ class SharedNetworkTest {
                     } catch (InterruptedException _) {
                         Thread.currentThread().interrupt();
                     }
-                    inBackground.add(Scheduling.isInBackground());
+                    inBackground.add(ThreadScheduling.isInBackground());
                     for (int at = 0; at < DATABASE.length; at += PIECE_BYTES) {
                         channel.write(ByteBuffer.wrap(DATABASE, at, PIECE_BYTES));
                     }
@@ -260,7 +260,7 @@ class SharedNetworkTest {
             return new IncomingDatabase() {
                 @Override
                 public void write(ByteBuffer bytes) {
-                    inBackground.add(Scheduling.isInBackground());
+                    inBackground.add(ThreadScheduling.isInBackground());
                     stored.addAndGet(bytes.remaining());
                 }
 

@@ -23,7 +23,7 @@ import java.util.random.RandomGenerator;
 
 /** The backups of the keyspaces in one process. Their steps are events of that process. */
 public final class KeyspaceBackups implements SharedBackups.Threads {
-    /** Stands for a server's minute. A backup then rests for 108 s. */
+    /** Stands for a server's minute. A backup then quiesces for 108 s. */
     private static final long BEAT_NANOS = 300 * MILLI;
 
     /** A check is fresh for ten beats. Then each keyspace waits for its turn, and may pause. */

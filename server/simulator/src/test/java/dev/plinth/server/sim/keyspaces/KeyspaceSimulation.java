@@ -343,7 +343,7 @@ public final class KeyspaceSimulation {
                     return isSettled()
                             && world.main.isQuiet()
                             && world.active().stream()
-                                    .allMatch(each -> each.store.isQuiet() && each.isResting())
+                                    .allMatch(each -> each.store.isQuiet() && each.isQuiescent())
                             && world.tenants().stream().noneMatch(this::isOverdue)
                             && (!world.plan.hasBackup() || backupCheck.isUpToDate())
                             && world.backups.isUpToDate();
@@ -410,7 +410,7 @@ public final class KeyspaceSimulation {
                                     keyspace.state(),
                                     tenant.isWhole(),
                                     tenant.store.isQuiet(),
-                                    tenant.isResting(),
+                                    tenant.isQuiescent(),
                                     tenant.store.alarms()));
             tenant.present().forEach(slot -> time.tell(slot::state));
         }

@@ -47,7 +47,7 @@ final class ReplicaTransport implements ReplicaNetwork.Attachment, LinkedReplica
         world = process.world;
         ConsensusMember member = core.consensus().member();
         tenant = world.tenant(member.clusterId());
-        core.consensus().letRest();
+        core.consensus().allowQuiescence();
         linked =
                 links.attach(
                         member.clusterId(),

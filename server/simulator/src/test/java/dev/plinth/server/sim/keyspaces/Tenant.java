@@ -157,12 +157,12 @@ final class Tenant {
         return keyspace != null && keyspace.quotaBytes() == 0 && followsQuota();
     }
 
-    boolean isResting() {
+    boolean isQuiescent() {
         return present().stream()
                 .allMatch(slot ->
                         slot.isUp()
                                 && slot.member().leaderId() != 0
-                                && slot.opened().consensus().raftLoop().isResting());
+                                && slot.opened().consensus().raftLoop().isQuiescent());
     }
 
     @Override

@@ -13,7 +13,7 @@ import java.util.function.LongSupplier;
  * Tells the kernel which threads a request waits for, and which do work that can wait. A member
  * works without this, so failures are only logged.
  */
-public final class Scheduling {
+public final class ThreadScheduling {
     /** Leaves the compiler a fifth of the share that another thread has of a busy core. */
     private static final int COMPILER_NICE = 7;
 
@@ -48,7 +48,7 @@ public final class Scheduling {
 
     private static final ThreadLocal<Boolean> IS_LOWERED = ThreadLocal.withInitial(() -> false);
 
-    private Scheduling() {}
+    private ThreadScheduling() {}
 
     /**
      * Makes the optimizing compiler give way to the member's threads. It has many seconds of work
@@ -62,7 +62,7 @@ public final class Scheduling {
     /**
      * Both compilers, which end at nice 10 and 15. Only if the member has the process to itself.
      */
-    public static List<SettlingCompiler> compilers(LongSupplier operations, Log log) {
+    public static List<CompilerIdleDetector> compilers(LongSupplier operations, Log log) {
         // On one core, the launcher makes them wait much longer, so an idle one may not have begun.
         return Runtime.getRuntime().availableProcessors() == 1
                 ? List.of()
@@ -71,9 +71,9 @@ public final class Scheduling {
                         settling(OPTIMIZING, operations, 10_000, log));
     }
 
-    private static SettlingCompiler settling(
+    private static CompilerIdleDetector settling(
             String name, LongSupplier operations, long operationsMin, Log log) {
-        return new SettlingCompiler(
+        return new CompilerIdleDetector(
                 operations, operationsMin, () -> isBusy(name), () -> settle(name, log));
     }
 

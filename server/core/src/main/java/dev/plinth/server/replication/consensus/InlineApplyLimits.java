@@ -10,11 +10,14 @@ import java.util.List;
  * meanwhile, so it gets only a few {@link SmallWrites}, and only for a tenth of its time. A high
  * load or a slow turn thus moves the work back to the apply loop's thread.
  */
-final class GuestLimits {
+final class InlineApplyLimits {
     static final int ENTRIES_MAX = 4;
     static final int TIME_PARTS = 10;
 
-    /** How far ahead a guest may use its part, so that a single preemption does not end it. */
+    /**
+     * How far ahead a socket's thread may use its part, so that a single preemption does not end
+     * it.
+     */
     static final long CREDIT_NANOS = 50_000_000;
 
     private final SmallWrites writes = new SmallWrites();
@@ -22,7 +25,7 @@ final class GuestLimits {
     private long paidUntilNanos;
     private long admittedNanos;
 
-    GuestLimits(Clock clock) {
+    InlineApplyLimits(Clock clock) {
         this.clock = clock;
         this.paidUntilNanos = clock.monotonicNanos();
     }

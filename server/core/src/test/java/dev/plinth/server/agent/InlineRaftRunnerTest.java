@@ -11,22 +11,22 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-final class RaftTurnsTest {
+final class InlineRaftRunnerTest {
     private static final int TASKS_MAX = 4;
 
     private final EventExecutor loop = new DefaultEventExecutor();
     private final List<String> events = new CopyOnWriteArrayList<>();
-    private final RaftTurns turns =
-            new RaftTurns(
+    private final InlineRaftRunner turns =
+            new InlineRaftRunner(
                     agent("turn"),
                     agent("apply"),
                     () -> events.add("wake"),
                     List.of(loop),
                     TASKS_MAX);
 
-    private SharedAgent agent(String name) {
-        return new SharedAgent(
-                new TurnAgent(name, _ -> 0, TestClock.STOPPED, () -> 1),
+    private CallerRunsAgent agent(String name) {
+        return new CallerRunsAgent(
+                new AgentAdapter(name, _ -> 0, TestClock.STOPPED, () -> 1),
                 () -> {
                     events.add(name + (loop.inEventLoop() ? " on the event loop" : " here"));
                     return 0;

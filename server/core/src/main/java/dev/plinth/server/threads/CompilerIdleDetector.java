@@ -8,7 +8,7 @@ import java.util.function.LongSupplier;
  * compiles rare paths for hours, and should only get time that no request wants. A priority cannot
  * be raised again without privileges, so it must not fall while the hot paths still wait.
  */
-public final class SettlingCompiler {
+public final class CompilerIdleDetector {
     /** One look could fall between two methods. */
     static final int IDLE_LOOKS = 3;
 
@@ -22,7 +22,7 @@ public final class SettlingCompiler {
      * @param operations counts what clients have done
      * @param operationsMin after so many, the compiler has been given all hot methods
      */
-    SettlingCompiler(
+    CompilerIdleDetector(
             LongSupplier operations, long operationsMin, BooleanSupplier isBusy, Runnable lower) {
         this.operations = operations;
         this.operationsMin = operationsMin;

@@ -9,7 +9,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** Tests that no work is lost or left waiting when several threads compete for raft's turn. */
-class GuestTurnsTest {
+class InlineTurnsTest {
     @Test
     void socketLogWriterAndApplyLoopBringWorkAtOnce() {
         explore(() -> {

@@ -4,37 +4,38 @@ import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 
 /**
- * An agent whose turns other threads, its guests, may run too. Only one thread runs a turn at a
- * time, and no thread waits for another.
+ * An agent whose turns the threads that bring it work may run inline. Only one thread runs a turn
+ * at a time, and no thread waits for another.
  *
- * <p>Each thread sets {@code isDue} before it tries to take the {@link Baton}, and each turn clears
- * it before it looks for work. So if a thread finds the baton taken, the holder sees the flag
+ * <p>Each thread sets {@code isDue} before it tries to take the {@link AgentLock}, and each turn
+ * clears it before it looks for work. So if a thread finds the lock taken, the holder sees the flag
  * afterwards and wakes the agent's own thread.
  */
-public final class SharedAgent implements Agent {
-    /** A guest has work of its own, so it leaves further turns to the agent's thread. */
-    static final int GUEST_TURNS_MAX = 4;
+public final class CallerRunsAgent implements Agent {
+    /** A caller has work of its own, so it leaves further turns to the agent's thread. */
+    static final int INLINE_TURNS_MAX = 4;
 
     private final Agent agent;
     private final IntSupplier ownWork;
-    private final IntSupplier guestWork;
+    private final IntSupplier inlineWork;
     private final AgentThread.FailureHandler onFailure;
-    private final Baton baton = new Baton();
+    private final AgentLock agentLock = new AgentLock();
     private final BooleanSupplier hasWork = this::isDue;
     private final IntSupplier ownTurn = this::runOwnTurn;
-    private final IntSupplier guestTurns = this::runGuestTurns;
+    private final IntSupplier inlineTurns = this::runInlineTurns;
     private volatile Runnable waker = () -> {};
     private volatile boolean isDue;
     private volatile boolean isStopped;
 
     /**
-     * @param guestWork what a guest runs instead of {@link Agent#doWork}; it must not block
-     * @param onFailure called if the agent throws on a guest's thread
+     * @param inlineWork what a caller runs instead of {@link Agent#doWork}; it must not block
+     * @param onFailure called if the agent throws in an inline turn
      */
-    public SharedAgent(Agent agent, IntSupplier guestWork, AgentThread.FailureHandler onFailure) {
+    public CallerRunsAgent(
+            Agent agent, IntSupplier inlineWork, AgentThread.FailureHandler onFailure) {
         this.agent = agent;
         this.ownWork = agent::doWork;
-        this.guestWork = guestWork;
+        this.inlineWork = inlineWork;
         this.onFailure = onFailure;
     }
 
@@ -61,26 +62,26 @@ public final class SharedAgent implements Agent {
     @Override
     public int doWork() {
         isDue = true;
-        return baton.turn(hasWork, ownTurn, waker);
+        return agentLock.turn(hasWork, ownTurn, waker);
     }
 
     /** Does the agent's work on this thread, unless another thread is doing it. */
-    public void runAsGuest() {
+    public void runInline() {
         isDue = true;
         try {
-            var _ = baton.turn(hasWork, guestTurns, waker);
+            var _ = agentLock.turn(hasWork, inlineTurns, waker);
         } catch (Throwable cause) {
             onFailure.agentFailed(agent.name(), cause);
         }
     }
 
     /**
-     * Waits for the end of a guest's turn, and allows no further ones. Stop the agent's own thread
+     * Waits for the end of an inline turn, and allows no further ones. Stop the agent's own thread
      * first, because its turns may block.
      */
     public void stop() {
         isStopped = true;
-        baton.awaitRelease();
+        agentLock.awaitRelease();
     }
 
     private boolean isDue() {
@@ -91,14 +92,14 @@ public final class SharedAgent implements Agent {
         return run(ownWork);
     }
 
-    private int runGuestTurns() {
-        for (int turn = 0; turn < GUEST_TURNS_MAX; turn++) {
-            if (run(guestWork) == 0 && !isDue) {
+    private int runInlineTurns() {
+        for (int turn = 0; turn < INLINE_TURNS_MAX; turn++) {
+            if (run(inlineWork) == 0 && !isDue) {
                 return turn;
             }
         }
         isDue = true;
-        return GUEST_TURNS_MAX;
+        return INLINE_TURNS_MAX;
     }
 
     private int run(IntSupplier work) {

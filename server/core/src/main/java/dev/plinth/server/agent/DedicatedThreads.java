@@ -6,12 +6,12 @@ package dev.plinth.server.agent;
  * @param cores with more than two, the loops that a request waits for spin before they sleep
  * @param prefix begins the name of each thread
  */
-public record OwnThreads(AgentThread.FailureHandler onFailure, int cores, String prefix)
+public record DedicatedThreads(AgentThread.FailureHandler onFailure, int cores, String prefix)
         implements AgentRunner {
     /** How often a loop looks for more work before it sleeps. */
     private static final int SPINS = 200;
 
-    public OwnThreads(AgentThread.FailureHandler onFailure, int cores) {
+    public DedicatedThreads(AgentThread.FailureHandler onFailure, int cores) {
         this(onFailure, cores, "");
     }
 

@@ -6,12 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
 
-class SettlingCompilerTest {
+class CompilerIdleDetectorTest {
     private long operations;
     private boolean isBusy;
     private int lowered;
-    private final SettlingCompiler compiler =
-            new SettlingCompiler(() -> operations, 100, () -> isBusy, () -> lowered++);
+    private final CompilerIdleDetector compiler =
+            new CompilerIdleDetector(() -> operations, 100, () -> isBusy, () -> lowered++);
 
     @Test
     void idleMemberKeepsThePriorityForItsFirstLoad() {
@@ -22,11 +22,11 @@ class SettlingCompilerTest {
     @Test
     void compilerIsLoweredOnceItHasNothingLeftToDo() {
         operations = 100;
-        staysFor(SettlingCompiler.IDLE_LOOKS - 1);
+        staysFor(CompilerIdleDetector.IDLE_LOOKS - 1);
         isBusy = true;
         staysFor(20);
         isBusy = false;
-        staysFor(SettlingCompiler.IDLE_LOOKS - 1);
+        staysFor(CompilerIdleDetector.IDLE_LOOKS - 1);
         assertTrue(compiler.turn());
         assertEquals(1, lowered);
     }

@@ -8,8 +8,10 @@ import java.util.function.IntSupplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A call from within a turn stands for another thread. {@code SharedAgentStress} has real ones. */
-final class SharedAgentTest {
+/**
+ * A call from within a turn stands for another thread. {@code CallerRunsAgentStress} has real ones.
+ */
+final class CallerRunsAgentTest {
     private final List<String> events = new ArrayList<>();
     private IntSupplier work = () -> 0;
 
@@ -31,10 +33,10 @@ final class SharedAgentTest {
                 }
             };
 
-    private final SharedAgent shared =
-            new SharedAgent(
+    private final CallerRunsAgent shared =
+            new CallerRunsAgent(
                     agent,
-                    () -> turn("guest"),
+                    () -> turn("caller"),
                     (name, cause) -> events.add(name + ": " + cause.getMessage()));
 
     private int turn(String who) {
@@ -57,46 +59,46 @@ final class SharedAgentTest {
     }
 
     @Test
-    void guestDoesTheWorkWithoutWakingAnyone() {
+    void callerDoesTheWorkWithoutWakingAnyone() {
         int[] left = {2};
         work = () -> left[0]--;
-        shared.runAsGuest();
-        assertThat(events).containsExactly("guest", "guest", "guest");
+        shared.runInline();
+        assertThat(events).containsExactly("caller", "caller", "caller");
     }
 
     @Test
-    void guestLeavesEndlessWorkToTheAgentsThread() {
+    void callerLeavesEndlessWorkToTheAgentsThread() {
         work = () -> 1;
-        shared.runAsGuest();
-        assertThat(events).hasSize(SharedAgent.GUEST_TURNS_MAX + 1).endsWith("guest", "wake");
+        shared.runInline();
+        assertThat(events).hasSize(CallerRunsAgent.INLINE_TURNS_MAX + 1).endsWith("caller", "wake");
     }
 
     @Test
     void workThatArrivesDuringATurnGetsAnotherOne() {
-        inNextTurn(shared::runAsGuest);
-        shared.runAsGuest();
-        assertThat(events).containsExactly("guest", "guest");
+        inNextTurn(shared::runInline);
+        shared.runInline();
+        assertThat(events).containsExactly("caller", "caller");
         events.clear();
-        inNextTurn(shared::runAsGuest);
+        inNextTurn(shared::runInline);
         shared.doWork();
         assertThat(events).containsExactly("own", "wake");
     }
 
     @Test
-    void failureOnAGuestsThreadIsReportedAndEndsAllTurns() {
+    void failureOfAnInlineTurnIsReportedAndEndsAllTurns() {
         inNextTurn(() -> {
             throw new IllegalStateException("broken");
         });
-        shared.runAsGuest();
-        shared.runAsGuest();
+        shared.runInline();
+        shared.runInline();
         shared.doWork();
-        assertThat(events).containsExactly("guest", "agent: broken");
+        assertThat(events).containsExactly("caller", "agent: broken");
     }
 
     @Test
     void noTurnRunsAfterTheStop() {
         shared.stop();
-        shared.runAsGuest();
+        shared.runInline();
         shared.doWork();
         assertThat(events).isEmpty();
     }

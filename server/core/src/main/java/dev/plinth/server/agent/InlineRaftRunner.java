@@ -11,10 +11,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * Lets the threads that bring work run the raft loop's turns. A socket's thread does so when it has
  * read from all of its connections, so one turn takes everything that has arrived.
  */
-public final class RaftTurns implements RaftWaker {
+public final class InlineRaftRunner implements RaftWaker {
     /** The next turn of an agent on one event loop. */
     private record Turn(
-            SharedAgent agent, EventExecutor loop, int tasksMax, AtomicBoolean isScheduled)
+            CallerRunsAgent agent, EventExecutor loop, int tasksMax, AtomicBoolean isScheduled)
             implements Runnable {
         boolean schedule() {
             if (isScheduled.getAndSet(true) || (hasRoom() && isTaken())) {
@@ -43,13 +43,13 @@ public final class RaftTurns implements RaftWaker {
         @Override
         public void run() {
             isScheduled.set(false);
-            agent.runAsGuest();
+            agent.runInline();
         }
     }
 
-    private final SharedAgent raft;
+    private final CallerRunsAgent raft;
     private final Runnable ownThread;
-    private final List<Turn> raftTurns = new ArrayList<>();
+    private final List<Turn> inlineTurns = new ArrayList<>();
     private final List<Turn> applyTurns = new ArrayList<>();
 
     /**
@@ -57,16 +57,16 @@ public final class RaftTurns implements RaftWaker {
      * @param sockets the event loops; the first one has the peers
      * @param tasksMax a loop gets no turn while so many tasks wait there
      */
-    public RaftTurns(
-            SharedAgent raft,
-            SharedAgent apply,
+    public InlineRaftRunner(
+            CallerRunsAgent raft,
+            CallerRunsAgent apply,
             Runnable ownThread,
             Iterable<EventExecutor> sockets,
             int tasksMax) {
         this.raft = raft;
         this.ownThread = ownThread;
         for (EventExecutor loop : sockets) {
-            raftTurns.add(new Turn(raft, loop, tasksMax, new AtomicBoolean()));
+            inlineTurns.add(new Turn(raft, loop, tasksMax, new AtomicBoolean()));
             applyTurns.add(new Turn(apply, loop, tasksMax, new AtomicBoolean()));
         }
     }
@@ -78,14 +78,14 @@ public final class RaftTurns implements RaftWaker {
 
     @Override
     public void runSoon() {
-        if (!scheduleHere(raftTurns)) {
+        if (!scheduleHere(inlineTurns)) {
             wake();
         }
     }
 
     @Override
     public void runWithPeers() {
-        if (raftTurns.isEmpty() || !raftTurns.getFirst().schedule()) {
+        if (inlineTurns.isEmpty() || !inlineTurns.getFirst().schedule()) {
             wake();
         }
     }
@@ -106,6 +106,6 @@ public final class RaftTurns implements RaftWaker {
 
     @Override
     public void runNow() {
-        raft.runAsGuest();
+        raft.runInline();
     }
 }

@@ -2,22 +2,23 @@ package dev.plinth.server.clients.listener;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.threads.LoopTurns;
+import dev.plinth.server.threads.EventLoopThrottle;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
 import org.junit.jupiter.api.Test;
 
-final class HandshakeTurnTest {
-    private final LoopTurns turns = new LoopTurns(HandshakeTurn.PER_ROUND, 1, () -> 0);
-    private final EmbeddedChannel channel = new EmbeddedChannel(new HandshakeTurn(turns));
+final class HandshakeThrottleTest {
+    private final EventLoopThrottle turns =
+            new EventLoopThrottle(HandshakeThrottle.PER_ROUND, 1, () -> 0);
+    private final EmbeddedChannel channel = new EmbeddedChannel(new HandshakeThrottle(turns));
     private final ByteBuf hello = Unpooled.buffer().writeByte(22);
 
     @Test
     void firstHandshakeOfARoundPasses() {
         channel.pipeline().fireChannelRead(hello);
         assertThat(channel.inboundMessages()).containsExactly(hello);
-        assertThat(channel.pipeline().get(HandshakeTurn.class)).isNull();
+        assertThat(channel.pipeline().get(HandshakeThrottle.class)).isNull();
     }
 
     @Test
@@ -28,7 +29,7 @@ final class HandshakeTurnTest {
         channel.runPendingTasks();
         assertThat(channel.inboundMessages()).containsExactly(Unpooled.buffer().writeByte(22));
         assertThat(channel.config().isAutoRead()).isTrue();
-        assertThat(channel.pipeline().get(HandshakeTurn.class)).isNull();
+        assertThat(channel.pipeline().get(HandshakeThrottle.class)).isNull();
     }
 
     @Test

@@ -21,17 +21,17 @@ import org.jspecify.annotations.Nullable;
  * here could only delay an election.
  *
  * <p>If the members in contact have everything, the leader numbers its heartbeats with a
- * <em>round</em>. An idle follower returns the number and rests. The leader rests when all of them
- * have. Any other message, any waiting request and any change of contact ends the round for the
- * member that sees it. The others learn of it in the ordinary way: a leader sends heartbeats again,
- * and a follower that gets none <em>calls</em> for them, and campaigns in the end.
+ * <em>round</em>. An idle follower returns the number and quiesces. The leader quiesces when all of
+ * them have. Any other message, any waiting request and any change of contact ends the round for
+ * the member that sees it. The others learn of it in the ordinary way: a leader sends heartbeats
+ * again, and a follower that gets none <em>calls</em> for them, and campaigns in the end.
  *
- * <p>A member also rests while it has neither a leader nor contact with a majority.
+ * <p>A member also quiesces while it has neither a leader nor contact with a majority.
  *
  * <p>The round travels in the field {@code vote}, and a call is a rejected heartbeat response. Raft
  * uses neither. Only for the raft loop, except where a method says so.
  */
-final class Rest {
+final class Quiescence {
     /** After a change, one heartbeat finds who takes the shortcuts, and the next one tells all. */
     private static final int SETTLING_TICKS = 2;
 
@@ -64,7 +64,11 @@ final class Rest {
     /**
      * @param needsTicks whether something waits at this member
      */
-    Rest(RawNode node, StatusPublisher publisher, int electionTicks, BooleanSupplier needsTicks) {
+    Quiescence(
+            RawNode node,
+            StatusPublisher publisher,
+            int electionTicks,
+            BooleanSupplier needsTicks) {
         this.node = node;
         this.localId = node.basicStatus().id();
         this.publisher = publisher;
@@ -143,7 +147,7 @@ final class Rest {
         if (node.isLeader()) {
             offerRound();
         } else if (leaderId != 0 && leaderId != localId && ++silentTicks >= CALL_TICKS) {
-            // A leader may hang while its link lives. Followers that rest would then not vote.
+            // A leader may hang while its link lives. Followers that quiesce would then not vote.
             call(silentTicks == callAllTicks ? others() : Stream.of(leaderId));
         }
     }

@@ -11,7 +11,7 @@ import java.util.function.LongToIntFunction;
  * @param turn the component's {@code doWork}
  * @param idleNanos the longest pause when there is no work
  */
-public record TurnAgent(String name, LongToIntFunction turn, Clock clock, LongSupplier idleNanos)
+public record AgentAdapter(String name, LongToIntFunction turn, Clock clock, LongSupplier idleNanos)
         implements Agent {
     @Override
     public int doWork() {

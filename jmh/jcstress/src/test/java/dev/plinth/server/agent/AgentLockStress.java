@@ -19,14 +19,14 @@ import org.openjdk.jcstress.infra.results.L_Result;
         expect = Expect.ACCEPTABLE)
 @Outcome(expect = Expect.FORBIDDEN, desc = "work is forgotten")
 @State
-public class BatonStress {
-    private final Baton baton = new Baton();
+public class AgentLockStress {
+    private final AgentLock agentLock = new AgentLock();
     private final MpscQueue<Integer> queue = new MpscQueue<>(8);
     private final AtomicBoolean woken = new AtomicBoolean();
 
     private void bringWork() {
         queue.offer(1);
-        baton.turn(() -> !queue.isEmpty(), this::doTurn, () -> woken.set(true));
+        agentLock.turn(() -> !queue.isEmpty(), this::doTurn, () -> woken.set(true));
     }
 
     private int doTurn() {

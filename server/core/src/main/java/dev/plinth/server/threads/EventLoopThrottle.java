@@ -16,7 +16,7 @@ import java.util.function.LongSupplier;
  * Hundreds of those would make each round of the loop long, and any other call needs several
  * rounds. Each loop has its own line, and is the only thread to use it.
  */
-public final class LoopTurns {
+public final class EventLoopThrottle {
     private final int perRound;
     private final long nanosPerExtra;
     private final LongSupplier clock;
@@ -27,7 +27,7 @@ public final class LoopTurns {
      *     other work, so that a busy member does not keep the group out; longer than a step
      * @param clock monotonic nanoseconds
      */
-    public LoopTurns(int perRound, long nanosPerExtra, LongSupplier clock) {
+    public EventLoopThrottle(int perRound, long nanosPerExtra, LongSupplier clock) {
         this.perRound = perRound;
         this.nanosPerExtra = nanosPerExtra;
         this.clock = clock;

@@ -11,7 +11,7 @@ import org.openjdk.jcstress.annotations.State;
 import org.openjdk.jcstress.infra.results.L_Result;
 
 /**
- * The agent's thread and a guest each bring work and try to do it. Turns must not overlap, and no
+ * The agent's thread and a caller each bring work and try to do it. Turns must not overlap, and no
  * work may be left unless the agent's thread was woken for it.
  */
 @JCStressTest
@@ -20,16 +20,16 @@ import org.openjdk.jcstress.infra.results.L_Result;
         expect = Expect.ACCEPTABLE)
 @Outcome(expect = Expect.FORBIDDEN, desc = "work is forgotten, or turns overlap")
 @State
-public class SharedAgentStress {
+public class CallerRunsAgentStress {
     private final AtomicInteger waiting = new AtomicInteger();
     private final AtomicBoolean woken = new AtomicBoolean();
-    private final SharedAgent shared;
+    private final CallerRunsAgent shared;
 
     /** Not atomic, like the state of a real agent. */
     private int done;
 
     /** Connects the agent. */
-    public SharedAgentStress() {
+    public CallerRunsAgentStress() {
         Agent agent =
                 new Agent() {
                     @Override
@@ -49,7 +49,7 @@ public class SharedAgentStress {
                         return Long.MAX_VALUE;
                     }
                 };
-        shared = new SharedAgent(agent, agent::doWork, (_, _) -> {});
+        shared = new CallerRunsAgent(agent, agent::doWork, (_, _) -> {});
         shared.wakeWith(() -> woken.set(true));
     }
 
@@ -60,11 +60,11 @@ public class SharedAgentStress {
         shared.doWork();
     }
 
-    /** A guest. */
+    /** A caller, which runs the turn inline. */
     @Actor
-    public void guest() {
+    public void caller() {
         waiting.incrementAndGet();
-        shared.runAsGuest();
+        shared.runInline();
     }
 
     /** The remaining work. */

@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.listener;
 
-import dev.plinth.server.threads.LoopTurns;
+import dev.plinth.server.threads.EventLoopThrottle;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -13,23 +13,23 @@ import java.util.ArrayDeque;
  * Holds back the first bytes of a TLS connection until it has a turn, and then leaves. Answering
  * them takes a key exchange and a signature. Belongs to the event loop.
  */
-final class HandshakeTurn extends ChannelInboundHandlerAdapter {
+final class HandshakeThrottle extends ChannelInboundHandlerAdapter {
     static final int PER_ROUND = 1;
     private static final long NANOS_PER_EXTRA = 2_000_000;
 
     /** The first byte of TLS. A port may also take plain connections, which do not wait. */
     private static final byte HANDSHAKE = 22;
 
-    private final LoopTurns turns;
+    private final EventLoopThrottle turns;
     private final ArrayDeque<ByteBuf> held = new ArrayDeque<>(1);
 
-    HandshakeTurn(LoopTurns turns) {
+    HandshakeThrottle(EventLoopThrottle turns) {
         this.turns = turns;
     }
 
     /** The turns for the connections of one listener. */
-    static LoopTurns newTurns() {
-        return new LoopTurns(PER_ROUND, NANOS_PER_EXTRA, new SystemClock()::monotonicNanos);
+    static EventLoopThrottle newTurns() {
+        return new EventLoopThrottle(PER_ROUND, NANOS_PER_EXTRA, new SystemClock()::monotonicNanos);
     }
 
     @Override

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What a socket's thread applies on a leader, and what it leaves to the apply loop's thread. */
-final class GuestApplyTest {
+final class InlineApplyTest {
     @TempDir Path dir;
 
     private final AtomicInteger wakes = new AtomicInteger();
@@ -61,15 +61,15 @@ final class GuestApplyTest {
     }
 
     private void assertLeftToOwnThread(int entries) {
-        assertThat(apply.doWorkAsGuest()).isZero();
+        assertThat(apply.doWorkInline()).isZero();
         assertThat(wakes).hasValue(1);
         assertThat(apply.doWork()).isEqualTo(entries);
     }
 
     @Test
     void fewSmallWritesWakeNobody() {
-        commitPuts(GuestLimits.ENTRIES_MAX);
-        assertThat(apply.doWorkAsGuest()).isEqualTo(GuestLimits.ENTRIES_MAX);
+        commitPuts(InlineApplyLimits.ENTRIES_MAX);
+        assertThat(apply.doWorkInline()).isEqualTo(InlineApplyLimits.ENTRIES_MAX);
         assertThat(leader.consensus.member().appliedIndex())
                 .isEqualTo(leader.consensus.member().committedIndex());
         assertThat(wakes).hasValue(0);
@@ -77,8 +77,8 @@ final class GuestApplyTest {
 
     @Test
     void largerBatchIsLeft() {
-        commitPuts(GuestLimits.ENTRIES_MAX + 1);
-        assertLeftToOwnThread(GuestLimits.ENTRIES_MAX + 1);
+        commitPuts(InlineApplyLimits.ENTRIES_MAX + 1);
+        assertLeftToOwnThread(InlineApplyLimits.ENTRIES_MAX + 1);
     }
 
     @Test
@@ -90,31 +90,31 @@ final class GuestApplyTest {
     }
 
     @Test
-    void guestDoesNotWaitForTheApplyLock() throws Exception {
+    void inlineTurnDoesNotWaitForTheApplyLock() throws Exception {
         commitPuts(1);
         leader.backend.beginMaintenance();
         try {
-            assertThat(CompletableFuture.supplyAsync(apply::doWorkAsGuest).get()).isZero();
+            assertThat(CompletableFuture.supplyAsync(apply::doWorkInline).get()).isZero();
         } finally {
             leader.backend.endMaintenance();
         }
         assertThat(wakes).hasValue(1);
-        assertThat(CompletableFuture.supplyAsync(apply::doWorkAsGuest).get()).isEqualTo(1);
+        assertThat(CompletableFuture.supplyAsync(apply::doWorkInline).get()).isEqualTo(1);
         assertThat(apply.doWork()).isZero();
         commitPuts(1);
-        assertThat(apply.doWorkAsGuest()).as("the other guest has released it").isEqualTo(1);
+        assertThat(apply.doWorkInline()).as("the other thread has released it").isEqualTo(1);
     }
 
     @Test
-    void slowTurnKeepsGuestsOutUntilItIsPaidFor() {
+    void slowTurnPreventsInlineTurnsUntilItIsPaidFor() {
         commitPuts(1);
-        leader.beforeApplying = () -> leader.stall(GuestLimits.CREDIT_NANOS);
-        assertThat(apply.doWorkAsGuest()).isEqualTo(1);
+        leader.beforeApplying = () -> leader.stall(InlineApplyLimits.CREDIT_NANOS);
+        assertThat(apply.doWorkInline()).isEqualTo(1);
         leader.beforeApplying = () -> {};
         commitPuts(1);
         assertLeftToOwnThread(1);
-        cluster.pass(GuestLimits.TIME_PARTS * GuestLimits.CREDIT_NANOS);
+        cluster.pass(InlineApplyLimits.TIME_PARTS * InlineApplyLimits.CREDIT_NANOS);
         commitPuts(1);
-        assertThat(apply.doWorkAsGuest()).isEqualTo(1);
+        assertThat(apply.doWorkInline()).isEqualTo(1);
     }
 }

@@ -13,13 +13,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 
-final class LoopTurnsTest {
+final class EventLoopThrottleTest {
     private static final long NANOS_PER_EXTRA = 1000;
 
     private final Queue<Runnable> rounds = new ArrayDeque<>();
     private final List<Integer> done = new ArrayList<>();
     private long nowNanos;
-    private final LoopTurns turns = new LoopTurns(2, NANOS_PER_EXTRA, () -> nowNanos);
+    private final EventLoopThrottle turns =
+            new EventLoopThrottle(2, NANOS_PER_EXTRA, () -> nowNanos);
 
     private final ScheduledThreadPoolExecutor loop =
             new ScheduledThreadPoolExecutor(0) {
