@@ -24,7 +24,7 @@ import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.replication.consensus.EntryLog;
-import dev.plinth.server.replication.consensus.SnapshotKeeper;
+import dev.plinth.server.replication.consensus.LogTruncator;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
@@ -235,7 +235,7 @@ class ArchitectureTest {
                     .dependOnClassesThat(
                             resideInAnyPackage(above.toArray(String[]::new))
                                     // The files implement these for the loops.
-                                    .and(not(belongToAnyOf(EntryLog.class, SnapshotKeeper.class))))
+                                    .and(not(belongToAnyOf(EntryLog.class, LogTruncator.class))))
                     .check(all);
             above.add(folder);
         }

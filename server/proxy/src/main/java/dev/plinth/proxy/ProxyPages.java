@@ -9,8 +9,8 @@ import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.clients.http.GeneratedPages;
 import dev.plinth.server.clients.http.GeneratedPages.Page;
+import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.observability.TextForm;
 import dev.plinth.text.JsonStrings;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -51,7 +51,7 @@ record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Me
     }
 
     private Page ownMetrics() {
-        TextForm form = TextForm.PROMETHEUS;
+        ExpositionFormat form = ExpositionFormat.PROMETHEUS;
         return new Page(200, form.contentType(), form.write(metrics));
     }
 

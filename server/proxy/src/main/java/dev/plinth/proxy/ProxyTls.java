@@ -7,7 +7,7 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.pem.CredentialFiles;
 import dev.plinth.server.pem.PemException;
 import dev.plinth.server.pem.PemKeys;
-import dev.plinth.server.tls.MadeCertificate;
+import dev.plinth.server.tls.AutoTlsCertificate;
 import dev.plinth.server.tls.ServerTls;
 import dev.plinth.server.tls.TlsException;
 import dev.plinth.server.x509.CertificateNames;
@@ -43,7 +43,7 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
             return new ProxyTls(ofCluster(flags), null, null);
         }
         TlsSettings settings =
-                MadeCertificate.complete(
+                AutoTlsCertificate.complete(
                         given,
                         Path.of(flags.text("data-dir")).resolve("fixtures").resolve("proxy"),
                         List.of(listen.host()),

@@ -5,8 +5,8 @@ import dev.plinth.cli.CommandLine;
 import dev.plinth.cli.Console;
 import dev.plinth.cli.ProcessWords;
 import dev.plinth.server.boot.discovery.DnsNameService;
-import dev.plinth.server.boot.process.InitDaemon;
 import dev.plinth.server.boot.process.LogSetup;
+import dev.plinth.server.boot.process.SystemdNotifier;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.server.observability.Log;
@@ -57,7 +57,7 @@ public final class ProxyTool {
 
     private static void notifyStarter(Log log) {
         try (SocketLoops sockets = SocketLoops.open(1)) {
-            InitDaemon.ready(System.getenv().getOrDefault("NOTIFY_SOCKET", ""), sockets, log);
+            SystemdNotifier.ready(System.getenv().getOrDefault("NOTIFY_SOCKET", ""), sockets, log);
         }
     }
 }

@@ -8,8 +8,8 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.proxy.PlayedWatches.Line;
+import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.observability.TextForm;
 import io.grpc.Server;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
@@ -68,7 +68,7 @@ class WatchProxyTest {
     }
 
     private String metric(String name) {
-        return TextForm.PROMETHEUS
+        return ExpositionFormat.PROMETHEUS
                 .write(metrics)
                 .lines()
                 .filter(line -> line.startsWith(name + " "))

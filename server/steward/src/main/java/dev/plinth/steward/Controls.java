@@ -1,6 +1,6 @@
 package dev.plinth.steward;
 
-import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.Situation;
 import java.util.concurrent.CompletionStage;
@@ -17,7 +17,7 @@ public interface Controls {
     CompletionStage<Void> probe();
 
     /** The other groups on the members, such as keyspaces. */
-    Dependents dependents();
+    DependentGroups dependents();
 
     /** Completes with the result, for the log. */
     CompletionStage<String> take(Step step);

@@ -9,10 +9,10 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.observability.Histogram;
 import dev.plinth.server.observability.LogMetrics;
 import dev.plinth.server.replication.consensus.ConsensusMember;
-import dev.plinth.server.replication.maintenance.OwnProposals;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.maintenance.InternalProposer;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.ClusterCalls;
-import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.steward.repair.FoundDamage;
@@ -146,7 +146,7 @@ final class MemberControls implements Controls {
     public CompletionStage<Boolean> confirmQuorum() {
         CompletableFuture<Boolean> hasQuorum = new CompletableFuture<>();
         member.readBarrier(
-                new Barrier() {
+                new BarrierCallback() {
                     @Override
                     public void passed() {
                         hasQuorum.complete(true);
@@ -162,11 +162,11 @@ final class MemberControls implements Controls {
 
     @Override
     public CompletionStage<Void> probe() {
-        return new OwnProposals(member).probe();
+        return new InternalProposer(member).probe();
     }
 
     @Override
-    public Dependents dependents() {
+    public DependentGroups dependents() {
         return host.cluster().dependents();
     }
 
@@ -225,7 +225,7 @@ final class MemberControls implements Controls {
     }
 
     private CompletableFuture<Void> liftNoSpace(long memberId) {
-        return new OwnProposals(member)
+        return new InternalProposer(member)
                 .executed(
                         InternalRaftRequest.ALARM_FIELD_NUMBER,
                         AlarmRequest.newBuilder()

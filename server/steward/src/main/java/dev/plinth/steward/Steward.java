@@ -2,7 +2,7 @@ package dev.plinth.steward;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.server.agent.Agent;
-import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.steward.rules.Duty;
@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Between the two surveys, it writes an entry that changes nothing. In the second one, a member
  * only counts if it has stored that {@link Probe}, because a hung disk shows in no report.
  *
- * <p>In both surveys, the {@link Dependents} must agree as well.
+ * <p>In both surveys, the {@link DependentGroups} must agree as well.
  *
  * <p>There is one exception. A {@link Step.Change} only waits for other changes, and not for a
  * chore that has begun. A defragmentation may take longer than a deleted pod lives, and its member
@@ -313,7 +313,7 @@ public final class Steward implements Agent {
     }
 
     private CompletionStage<Void> askDependents(Step step, Survey survey) {
-        Dependents dependents = controls.dependents();
+        DependentGroups dependents = controls.dependents();
         long self = survey.here().selfId();
         Set<Long> absent =
                 survey.others()

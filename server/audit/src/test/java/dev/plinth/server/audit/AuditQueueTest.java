@@ -3,8 +3,8 @@ package dev.plinth.server.audit;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.observability.TextForm;
 import dev.plinth.server.testing.CapturedLog;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -47,13 +47,13 @@ class AuditQueueTest {
         assertThat(queue.write()).isFalse();
         queue.add(AuditQueue.MAIN, "three\n");
         assertThat(queue.write()).isFalse();
-        assertThat(TextForm.PROMETHEUS.write(metrics)).contains("plinth_audit_failing 1");
+        assertThat(ExpositionFormat.PROMETHEUS.write(metrics)).contains("plinth_audit_failing 1");
         assertThat(log.text()).containsOnlyOnce("No space left on device");
 
         room = Long.MAX_VALUE;
         assertThat(queue.write()).isTrue();
         assertThat(disk.toString(UTF_8)).isEqualTo("one\ntwo\nthree\n");
-        assertThat(TextForm.PROMETHEUS.write(metrics))
+        assertThat(ExpositionFormat.PROMETHEUS.write(metrics))
                 .contains("plinth_audit_failing 0", "plinth_audit_lost_lines_total 0");
     }
 
@@ -62,9 +62,9 @@ class AuditQueueTest {
         List<String> pages = new ArrayList<>();
         duringWrite =
                 () -> {
-                    pages.add(TextForm.PROMETHEUS.write(metrics));
+                    pages.add(ExpositionFormat.PROMETHEUS.write(metrics));
                     nanos += AuditQueue.HANG_NANOS + 1;
-                    pages.add(TextForm.PROMETHEUS.write(metrics));
+                    pages.add(ExpositionFormat.PROMETHEUS.write(metrics));
                 };
         queue.add(AuditQueue.MAIN, "one\n");
 
@@ -72,7 +72,7 @@ class AuditQueueTest {
 
         assertThat(pages.getFirst()).contains("\nplinth_audit_failing 0");
         assertThat(pages.getLast()).contains("\nplinth_audit_failing 1");
-        assertThat(TextForm.PROMETHEUS.write(metrics)).contains("\nplinth_audit_failing 0");
+        assertThat(ExpositionFormat.PROMETHEUS.write(metrics)).contains("\nplinth_audit_failing 0");
     }
 
     @Test
@@ -102,6 +102,7 @@ class AuditQueueTest {
         assertThat(queue.write()).isTrue();
 
         assertThat(disk.toString(UTF_8).replace("x", "")).isEqualTo("\n\n\n\nlost 3\nlater\n");
-        assertThat(TextForm.PROMETHEUS.write(metrics)).contains("plinth_audit_lost_lines_total 3");
+        assertThat(ExpositionFormat.PROMETHEUS.write(metrics))
+                .contains("plinth_audit_lost_lines_total 3");
     }
 }

@@ -9,11 +9,11 @@ import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.boot.extension.StartingMember;
 import dev.plinth.server.boot.formation.ClusterPlan;
-import dev.plinth.server.boot.formation.Founders;
+import dev.plinth.server.boot.formation.InitialMembers;
 import dev.plinth.server.boot.formation.JoinedCluster;
 import dev.plinth.server.boot.formation.NewCluster;
-import dev.plinth.server.boot.process.LifeLog;
 import dev.plinth.server.boot.process.Lifecycle;
+import dev.plinth.server.boot.process.LifecycleLog;
 import dev.plinth.server.boot.process.PortCheck;
 import dev.plinth.server.boot.takeover.Inheritance.ClosedFiles;
 import dev.plinth.server.boot.takeover.SocketTable;
@@ -49,7 +49,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Decides whether this is a new, a joining or a restarted member, and opens its files. Then passes
- * everything to {@link Assembly}, which creates the loops.
+ * everything to {@link ProcessAssembly}, which creates the loops.
  */
 public final class Bootstrap {
     private final ServerConfig config;
@@ -95,7 +95,7 @@ public final class Bootstrap {
                 dir.root().toString(),
                 "dir-type",
                 isUsed ? "member" : "empty");
-        new LifeLog(config, log).listeners();
+        new LifecycleLog(config, log).listeners();
         try {
             return start(dir, null);
         } catch (StartException | RuntimeException e) {
@@ -119,7 +119,7 @@ public final class Bootstrap {
      */
     private RunningParts start(DataDir dir, @Nullable String damage) throws StartException {
         RunningParts parts = new RunningParts(log);
-        LifeLog life = new LifeLog(config, log);
+        LifecycleLog life = new LifecycleLog(config, log);
         parts.onClose("last line", life::closed);
         try {
             SocketLoops sockets =
@@ -191,7 +191,8 @@ public final class Bootstrap {
         peerPort.turnAway();
         RemoteCluster remote = new RemoteCluster(new PeerHttp(peerPort.dialer()));
         ServerConfig found =
-                new Founders(config, DnsNameService.ofSystem(), Routes.of(System.getenv()), log)
+                new InitialMembers(
+                                config, DnsNameService.ofSystem(), Routes.of(System.getenv()), log)
                         .found();
         return config.cluster().isExisting()
                 ? new JoinedCluster(found).plan(remote)
@@ -233,7 +234,7 @@ public final class Bootstrap {
         if (inherited == null) {
             System.gc();
         }
-        return new Assembly(around, lifecycle, parts, sockets, ports, peerPort, extensions)
+        return new ProcessAssembly(around, lifecycle, parts, sockets, ports, peerPort, extensions)
                 .start(engine);
     }
 

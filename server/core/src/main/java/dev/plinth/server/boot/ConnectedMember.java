@@ -29,7 +29,7 @@ import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.replication.reads.SlowReadLog;
 import dev.plinth.server.replication.reconfiguration.ClusterOperations;
-import dev.plinth.server.replication.reconfiguration.Succession;
+import dev.plinth.server.replication.reconfiguration.SuccessorFinder;
 import dev.plinth.server.replication.versions.Downgrades;
 import dev.plinth.server.replication.versions.Upgrades;
 import dev.plinth.server.threads.CallThreads;
@@ -55,7 +55,7 @@ public final class ConnectedMember {
             Supplier<CompletionStage<Set<Long>>> fitToLead) {}
 
     private final Engine engine;
-    private final Succession succession;
+    private final SuccessorFinder successorFinder;
     private final Loops loops;
     private final LocalLeases localLeases;
     private final ClusterCalls members;
@@ -88,9 +88,10 @@ public final class ConnectedMember {
 
         // The pools end after the loops, which still pass tasks to them.
         CallThreads threads = wired.threads.calls().get();
-        succession = new Succession(local, transport, engine.alarms()::suspects, peers.fitToLead());
-        Consumer<Timers> damageWatch =
-                new DamageSetup(around).watch(engine, core, succession, startAgain);
+        successorFinder =
+                new SuccessorFinder(local, transport, engine.alarms()::suspects, peers.fitToLead());
+        Consumer<Timers> damageMonitor =
+                new DamageSetup(around).watch(engine, core, successorFinder, startAgain);
         loops = new Loops(clock, around.metrics(), wired.threads.agents(), wired.files().parts());
         loops.start(engine, consensus, transport, wired.threads.sockets());
 
@@ -134,7 +135,7 @@ public final class ConnectedMember {
         new MemberMetrics(around.metrics()).obstacles(services.state());
         periodic = new PeriodicTasks(around, engine, core.received(), services, remote);
         timers = periodic.timers(consensus, core.auth(), corruption);
-        damageWatch.accept(timers);
+        damageMonitor.accept(timers);
         SlowReadLog slowReads =
                 new SlowReadLog(
                         consensus::slowReadIndexes,
@@ -182,8 +183,8 @@ public final class ConnectedMember {
                 services.threads().computations());
     }
 
-    Succession succession() {
-        return succession;
+    SuccessorFinder successorFinder() {
+        return successorFinder;
     }
 
     /** See {@link PeriodicTasks#addMainTasks}. */

@@ -12,15 +12,15 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.Consensus;
-import dev.plinth.server.replication.maintenance.Announcer;
 import dev.plinth.server.replication.maintenance.AutoCompaction;
+import dev.plinth.server.replication.maintenance.IdleShrinker;
 import dev.plinth.server.replication.maintenance.LeaseReaper;
-import dev.plinth.server.replication.maintenance.Shrinker;
+import dev.plinth.server.replication.maintenance.MemberPublisher;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
-import dev.plinth.server.replication.versions.DowngradeWatch;
-import dev.plinth.server.replication.versions.MemberReleases;
-import dev.plinth.server.replication.versions.VersionKeeper;
+import dev.plinth.server.replication.versions.ClusterVersionMonitor;
+import dev.plinth.server.replication.versions.DowngradeMonitor;
+import dev.plinth.server.replication.versions.MemberVersionPoller;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.snapshot.ReceivedSnapshots;
 import dev.plinth.server.state.storage.DataDir;
@@ -78,8 +78,8 @@ final class PeriodicTasks {
      */
     void addMainTasks(Timers timers, Runnable onReady) {
         LocalMember local = services.state().member();
-        Announcer announcer =
-                new Announcer(
+        MemberPublisher memberPublisher =
+                new MemberPublisher(
                         local,
                         config.identity().name(),
                         ListenUrl.texts(config.cluster().advertiseClient()),
@@ -89,12 +89,13 @@ final class PeriodicTasks {
                             services.threads().background().execute(onReady);
                         },
                         log);
-        MemberReleases releases =
-                new MemberReleases(local, releases(), services.threads().background(), clock, log);
-        VersionKeeper versions = new VersionKeeper(local, releases, log);
-        DowngradeWatch downgrade =
-                new DowngradeWatch(local, releases, services.cluster().downgrades());
-        timers.until(10 * MILLI, announcer::turn);
+        MemberVersionPoller releases =
+                new MemberVersionPoller(
+                        local, releases(), services.threads().background(), clock, log);
+        ClusterVersionMonitor versions = new ClusterVersionMonitor(local, releases, log);
+        DowngradeMonitor downgrade =
+                new DowngradeMonitor(local, releases, services.cluster().downgrades());
+        timers.until(10 * MILLI, memberPublisher::turn);
         Runnable keepVersion =
                 () -> {
                     releases.turn();
@@ -151,9 +152,9 @@ final class PeriodicTasks {
         FilePurge snapshots = new FilePurge(disk, dir.snap(), "snap", snapshotsMax, log);
         FilePurge databases = new FilePurge(disk, dir.snap(), "snap.db", snapshotsMax, log);
         corruption.addTo(timers, services.threads().computations());
-        Shrinker shrinker =
+        IdleShrinker shrinker =
                 engine.found().log() instanceof WalEntryLog files
-                        ? new Shrinker(files.wal(), consensus, engine.backend())
+                        ? new IdleShrinker(files.wal(), consensus, engine.backend())
                         : null;
         timers.every(30 * SECOND, () -> purge(snapshots, databases, shrinker));
         timers.every(30 * SECOND, () -> services.memory().share().disk().measure());
@@ -174,7 +175,7 @@ final class PeriodicTasks {
         return null;
     }
 
-    private MemberReleases.Ask releases() {
+    private MemberVersionPoller.Ask releases() {
         long timeoutNanos = config.raft().requestTimeoutNanos();
         return other -> {
             var versions = remote.versions(other.peerUrls(), timeoutNanos);
@@ -182,7 +183,7 @@ final class PeriodicTasks {
         };
     }
 
-    private void purge(FilePurge snapshots, FilePurge databases, @Nullable Shrinker shrinker) {
+    private void purge(FilePurge snapshots, FilePurge databases, @Nullable IdleShrinker shrinker) {
         try {
             if (shrinker != null) {
                 shrinker.turn();

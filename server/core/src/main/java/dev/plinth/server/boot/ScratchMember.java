@@ -45,9 +45,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
 
 /**
- * Assembles a member for the warm-up. A request meets the same classes as in {@link Assembly},
- * because code that is compiled for others would be thrown away. It has no extensions, and leaves
- * the process alone.
+ * Assembles a member for the warm-up. A request meets the same classes as in {@link
+ * ProcessAssembly}, because code that is compiled for others would be thrown away. It has no
+ * extensions, and leaves the process alone.
  */
 final class ScratchMember {
     private final ServerConfig config;

@@ -4,7 +4,7 @@ import dev.plinth.server.boot.process.DefaultRoute;
 import dev.plinth.server.boot.process.FlagWarnings;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.boot.process.LogSetup;
-import dev.plinth.server.boot.process.ProcessEnd;
+import dev.plinth.server.boot.process.ProcessExit;
 import dev.plinth.server.boot.process.VersionReport;
 import dev.plinth.server.boot.takeover.HandOver;
 import dev.plinth.server.boot.takeover.Inheritance;
@@ -70,7 +70,7 @@ final class ServerProcess {
             // The JVM would print it into a queue that nobody drains.
             process.log.error("bootstrap failed", e);
         }
-        ProcessEnd.beforeExit(process.log, code);
+        ProcessExit.beforeExit(process.log, code);
         return code;
     }
 
@@ -121,7 +121,7 @@ final class ServerProcess {
             inherited =
                     takeOver.run(() -> {
                         warmUp.runToEnd(WARM_UP_LIMIT);
-                        Rehearsal.run(new SystemClock(), log);
+                        DryRunStart.run(new SystemClock(), log);
                     });
         } catch (StartException e) {
             log.fatal("take-over: refused", "error", shown(e));
@@ -195,7 +195,7 @@ final class ServerProcess {
                                 log,
                                 environment.getOrDefault("NOTIFY_SOCKET", ""),
                                 warmUp::beforeServing,
-                                warmUp.warmth());
+                                warmUp.warmUpState());
                 lifecycle.starting();
 
                 var _ = lifecycle.running().thenAccept(warmUp::memberRuns);
@@ -204,7 +204,7 @@ final class ServerProcess {
                         new HandOver(inherited.sockets(), lifecycle, new SystemClock(), log);
                 StartContext context = StartContext.ofServer(inherited, handOver);
                 RunningParts parts =
-                        new DamagedStart(config, log)
+                        new CrashLoopGuard(config, log)
                                 .start(() ->
                                         new Bootstrap(
                                                         config,

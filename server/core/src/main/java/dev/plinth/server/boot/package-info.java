@@ -2,9 +2,9 @@
  * Start and end of a member. This package decides between a new, a joining and a restarted member,
  * connects its parts, and opens its ports.
  *
- * <p>{@code Main} is the entry point, and {@code Assembly} connects the parts. Only this folder
- * asks the system for time, disk, randomness, environment variables and signals. It passes them to
- * the others.
+ * <p>{@code Main} is the entry point, and {@code ProcessAssembly} connects the parts. Only this
+ * folder asks the system for time, disk, randomness, environment variables and signals. It passes
+ * them to the others.
  */
 @NullMarked
 package dev.plinth.server.boot;

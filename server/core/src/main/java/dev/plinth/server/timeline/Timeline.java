@@ -17,18 +17,18 @@ package dev.plinth.server.timeline;
  * @param filling work on the next segment of the log
  */
 public record Timeline(
-        Track appended,
-        Track received,
-        Track written,
-        Track stored,
-        Track committed,
-        Track applying,
-        Track rounds,
-        Track lateTicks,
-        Track flushes,
-        Track checkpoints,
-        Track compaction,
-        Track filling) {
+        SpanRing appended,
+        SpanRing received,
+        SpanRing written,
+        SpanRing stored,
+        SpanRing committed,
+        SpanRing applying,
+        SpanRing rounds,
+        SpanRing lateTicks,
+        SpanRing flushes,
+        SpanRing checkpoints,
+        SpanRing compaction,
+        SpanRing filling) {
     /** A thread that is this late has not just waited its turn for a core. */
     public static final long LATE_NANOS = 10_000_000;
 
@@ -38,18 +38,18 @@ public record Timeline(
     /** An empty one. It grows to 200 KB under load. */
     public Timeline() {
         this(
-                new Track(BATCH_BITS),
-                new Track(BATCH_BITS),
-                new Track(BATCH_BITS),
-                new Track(BATCH_BITS),
-                new Track(BATCH_BITS),
-                new Track(BATCH_BITS),
-                new Track(BATCH_BITS),
-                new Track(BACKGROUND_BITS),
-                new Track(BACKGROUND_BITS),
-                new Track(BACKGROUND_BITS),
-                new Track(BACKGROUND_BITS),
-                new Track(BACKGROUND_BITS));
+                new SpanRing(BATCH_BITS),
+                new SpanRing(BATCH_BITS),
+                new SpanRing(BATCH_BITS),
+                new SpanRing(BATCH_BITS),
+                new SpanRing(BATCH_BITS),
+                new SpanRing(BATCH_BITS),
+                new SpanRing(BATCH_BITS),
+                new SpanRing(BACKGROUND_BITS),
+                new SpanRing(BACKGROUND_BITS),
+                new SpanRing(BACKGROUND_BITS),
+                new SpanRing(BACKGROUND_BITS),
+                new SpanRing(BACKGROUND_BITS));
     }
 
     /** Notes a tick if it is late. Only for a thread that never waits for a disk. */

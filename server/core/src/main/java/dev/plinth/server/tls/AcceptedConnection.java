@@ -4,8 +4,8 @@ import static java.util.stream.Collectors.joining;
 
 import dev.plinth.server.handshake.Fallbacks;
 import dev.plinth.server.handshake.Reasons;
-import dev.plinth.server.observability.LineAllowance;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.LogRateLimiter;
 import dev.plinth.server.pem.PemKeys;
 import dev.plinth.server.x509.CertificateNames;
 import dev.plinth.server.x509.RefusedCertificate;
@@ -55,7 +55,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
             boolean matchesAddress,
             Fallbacks fallbacks,
             Executor lookups,
-            LineAllowance warnings,
+            LogRateLimiter warnings,
             Log log) {}
 
     static final AttributeKey<RemoteIdentity> IDENTITY =
@@ -115,7 +115,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                             new RemoteIdentity(
                                     session,
                                     names == null ? "" : names.common(),
-                                    ServerName.of(ctx.channel())));
+                                    ServerNameSniffer.of(ctx.channel())));
             if (leaf != null
                     && names != null
                     && rules.matchesAddress()
@@ -199,7 +199,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                             "remote-addr",
                             address(ctx.channel()),
                             "server-name",
-                            ServerName.of(ctx.channel()),
+                            ServerNameSniffer.of(ctx.channel()),
                             "error",
                             Reasons.ofHandshake(cause)
                                     + (mayWorkNextTime

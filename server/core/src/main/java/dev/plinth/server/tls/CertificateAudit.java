@@ -73,7 +73,7 @@ public final class CertificateAudit {
                     role == Purpose.SERVER
                             ? TlsProfiles.listening(settings, ServerTls.HTTP)
                             : TlsProfiles.dialing(settings);
-            TlsSide side = LoggedRenewals.open(profile, clock, log);
+            TlsSide side = LoggingReloadListener.open(profile, clock, log);
             Identity own = side.identity();
             int before = findings.size();
             if (own != null) {

@@ -4,7 +4,7 @@ import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.handshake.Dialer;
 import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.sockets.ShortRecords;
+import dev.plinth.server.sockets.TlsFastPath;
 import io.netty.channel.Channel;
 import io.netty.handler.ssl.SslHandler;
 import java.time.InstantSource;
@@ -25,7 +25,7 @@ public final class ClientTls {
      */
     public static ClientTls open(TlsSettings settings, InstantSource clock, Log log)
             throws TlsException {
-        TlsSide side = LoggedRenewals.open(TlsProfiles.dialing(settings), clock, log);
+        TlsSide side = LoggingReloadListener.open(TlsProfiles.dialing(settings), clock, log);
         try {
             return new ClientTls(
                     new Dialer(side, why -> log.warn("cannot connect to a peer", "error", why)));
@@ -47,6 +47,6 @@ public final class ClientTls {
     public void secure(Channel connection, String host, int port) {
         SslHandler handler = dialer.newHandler(connection.alloc(), host, port);
         handler.setHandshakeTimeoutMillis(ServerTls.HANDSHAKE_MILLIS);
-        ShortRecords.addAround(handler, dialer.watch(connection).pipeline());
+        TlsFastPath.addAround(handler, dialer.watch(connection).pipeline());
     }
 }

@@ -53,7 +53,7 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
         }
         try {
             TlsSettings settings =
-                    MadeCertificate.complete(
+                    AutoTlsCertificate.complete(
                             given,
                             config.identity().dataDir().resolve("fixtures").resolve("client"),
                             hosts(clients),

@@ -56,7 +56,7 @@ public record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls di
         try {
             TlsSettings settings =
                     isListening
-                            ? MadeCertificate.complete(
+                            ? AutoTlsCertificate.complete(
                                     given,
                                     config.identity().dataDir().resolve("fixtures").resolve("peer"),
                                     hosts(urls),

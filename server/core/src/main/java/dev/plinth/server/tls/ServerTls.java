@@ -4,9 +4,9 @@ import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.handshake.FirstRecord;
 import dev.plinth.server.handshake.TlsEngine;
 import dev.plinth.server.handshake.TlsSide;
-import dev.plinth.server.observability.LineAllowance;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.sockets.ShortRecords;
+import dev.plinth.server.observability.LogRateLimiter;
+import dev.plinth.server.sockets.TlsFastPath;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.server.x509.RefusedCertificate;
 import dev.plinth.server.x509.RevocationList;
@@ -65,7 +65,8 @@ public final class ServerTls {
         if (!settings.hasCertificate()) {
             throw new TlsException("no certificate and key for " + endpoint + " listeners");
         }
-        TlsSide side = LoggedRenewals.open(TlsProfiles.listening(settings, protocols), clock, log);
+        TlsSide side =
+                LoggingReloadListener.open(TlsProfiles.listening(settings, protocols), clock, log);
         Identity own = Objects.requireNonNull(side.identity());
         RefusedCertificate flaw = side.flaw(own);
         if (flaw != null) {
@@ -95,7 +96,7 @@ public final class ServerTls {
                         settings.matchesAddress(),
                         side.fallbacks(),
                         lookups,
-                        new LineAllowance(clock),
+                        new LogRateLimiter(clock),
                         log),
                 false);
     }
@@ -133,14 +134,14 @@ public final class ServerTls {
     public void secure(Channel connection) throws SSLException {
         ChannelPipeline pipeline = connection.pipeline();
         String host = AcceptedConnection.host(connection);
-        pipeline.addLast(new ServerName());
+        pipeline.addLast(new ServerNameSniffer());
         if (settings.demandsCertificate()) {
-            ShortRecords.addAround(
+            TlsFastPath.addAround(
                     new FirstRecord(side, settings.isForPeers(), host, HANDSHAKE_MILLIS), pipeline);
         } else {
             SslHandler handler = side.context(host).newHandler(connection.alloc());
             handler.setHandshakeTimeoutMillis(HANDSHAKE_MILLIS);
-            ShortRecords.addAround(handler, pipeline);
+            TlsFastPath.addAround(handler, pipeline);
         }
         pipeline.addLast(new AcceptedConnection(rules));
     }

@@ -8,7 +8,7 @@ import dev.plinth.api.etcdserverpb.AlarmRequest.AlarmAction;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.server.boot.SteppedCluster.Node;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -33,7 +33,7 @@ class SuspectLeaderTest {
                         .setAlarm(AlarmType.CORRUPT)
                         .setMemberID(memberId)
                         .build();
-        new OwnProposals(at.member().member())
+        new InternalProposer(at.member().member())
                 .propose(InternalRaftRequest.ALARM_FIELD_NUMBER, request, _ -> {});
     }
 

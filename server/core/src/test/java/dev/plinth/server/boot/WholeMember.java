@@ -40,12 +40,12 @@ import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.consensus.EntryLog;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
-import dev.plinth.server.replication.maintenance.Announcer;
 import dev.plinth.server.replication.maintenance.LeaseReaper;
+import dev.plinth.server.replication.maintenance.MemberPublisher;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.reconfiguration.ClusterOperations;
-import dev.plinth.server.replication.reconfiguration.Succession;
+import dev.plinth.server.replication.reconfiguration.SuccessorFinder;
 import dev.plinth.server.replication.versions.Downgrades;
 import dev.plinth.server.replication.versions.Upgrades;
 import dev.plinth.server.state.auth.Passwords;
@@ -57,7 +57,7 @@ import dev.plinth.server.state.snapshot.SnapshotSink;
 import dev.plinth.server.state.snapshot.SnapshotSource;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
-import dev.plinth.server.state.storage.FoundLog;
+import dev.plinth.server.state.storage.OpenedLog;
 import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.server.threads.CallThreads;
@@ -297,7 +297,7 @@ public final class WholeMember {
                                 WalObserver.NONE,
                                 log)
                         .open(dir, plan, parts);
-        FoundLog found = engine.found();
+        OpenedLog found = engine.found();
         ThreadRules rules = new ThreadRules();
         Engine seen = withLog(engine, rules.guard(around.logView().apply(found.log())));
         return wired(config, around, rules, dir, parts, seen, found.log());
@@ -314,7 +314,7 @@ public final class WholeMember {
     }
 
     private static Engine withLog(Engine engine, EntryLog log) {
-        FoundLog found = engine.found();
+        OpenedLog found = engine.found();
         return new Engine(
                 engine.backend(),
                 engine.opener(),
@@ -323,7 +323,7 @@ public final class WholeMember {
                 engine.alarms(),
                 engine.membership(),
                 engine.version(),
-                new FoundLog(
+                new OpenedLog(
                         log,
                         found.metadata(),
                         found.snapshotIndex(),
@@ -436,12 +436,12 @@ public final class WholeMember {
             Supplier<CompletionStage<Set<Long>>> fitToLead) {
         Consensus consensus = core.consensus();
         String name = boot.config().identity().name();
-        Announcer announcer =
-                new Announcer(consensus.member(), name, List.of(), 0, () -> {}, boot.log());
+        MemberPublisher memberPublisher =
+                new MemberPublisher(consensus.member(), name, List.of(), 0, () -> {}, boot.log());
         timers.every(
                 100 * MILLI,
                 () -> {
-                    var _ = announcer.turn();
+                    var _ = memberPublisher.turn();
                     consensus.expire(boot.clock().monotonicNanos());
                 });
         try {
@@ -449,7 +449,7 @@ public final class WholeMember {
                     .watch(
                             engine,
                             core,
-                            new Succession(
+                            new SuccessorFinder(
                                     consensus.member(),
                                     transport,
                                     engine.alarms()::suspects,

@@ -1,7 +1,7 @@
 package dev.plinth.server.testing;
 
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.replication.member.RequestIds;
@@ -34,7 +34,7 @@ public final class FakeMember implements LocalMember {
     /** Whether reads fail at once, as if no quorum had confirmed them in time. */
     public volatile boolean failsReads;
 
-    public final List<Barrier> late = new ArrayList<>();
+    public final List<BarrierCallback> late = new ArrayList<>();
 
     /** Applies the entries that this member lacks, before a read barrier passes. */
     public volatile Runnable catchUp = () -> {};
@@ -150,7 +150,7 @@ public final class FakeMember implements LocalMember {
     }
 
     @Override
-    public void readBarrier(Barrier barrier) {
+    public void readBarrier(BarrierCallback barrier) {
         catchUp.run();
         if (failsReads) {
             barrier.failed(RefusedException.of(EtcdError.TIMEOUT));
@@ -162,7 +162,7 @@ public final class FakeMember implements LocalMember {
     }
 
     @Override
-    public void awaitApplied(long index, long timeoutNanos, Barrier barrier) {
+    public void awaitApplied(long index, long timeoutNanos, BarrierCallback barrier) {
         if (isBehind) {
             late.add(barrier);
         } else {
@@ -171,7 +171,7 @@ public final class FakeMember implements LocalMember {
     }
 
     @Override
-    public void ensureLeadership(Barrier barrier) {
+    public void ensureLeadership(BarrierCallback barrier) {
         barrier.passed();
     }
 }

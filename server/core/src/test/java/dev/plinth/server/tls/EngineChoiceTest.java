@@ -70,7 +70,7 @@ class EngineChoiceTest {
         listener.secure(server);
         EmbeddedChannel client =
                 new EmbeddedChannel(
-                        LoggedRenewals.open(profile, () -> now, QuietLog.create())
+                        LoggingReloadListener.open(profile, () -> now, QuietLog.create())
                                 .jdkContext()
                                 .newHandler(server.alloc()));
         for (int round = 0; round < 2; round++) {

@@ -46,7 +46,7 @@ class RenewalTest {
                         List.of("TLSv1.2"),
                         List.of("TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"),
                         List.of());
-        return LoggedRenewals.open(
+        return LoggingReloadListener.open(
                 new TlsProfile(Purpose.SERVER, first.certificate(), first.key(), trust, offer),
                 () -> now,
                 log.log());

@@ -3,7 +3,7 @@ package dev.plinth.server.tls;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.server.sockets.ShortRecords;
+import dev.plinth.server.sockets.TlsFastPath;
 import dev.plinth.server.testing.TestAuthority;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -110,8 +110,8 @@ class ShortRecordsTest {
                         .endpointIdentificationAlgorithm("")
                         .trustManager(InsecureTrustManagerFactory.INSTANCE)
                         .protocols(version);
-        ShortRecords.addAround(accepting.build().newHandler(MEMORY), server.channel.pipeline());
-        ShortRecords.addAround(
+        TlsFastPath.addAround(accepting.build().newHandler(MEMORY), server.channel.pipeline());
+        TlsFastPath.addAround(
                 new SslHandler(dialing.build().newEngine(MEMORY)), client.channel.pipeline());
         for (End end : List.of(server, client)) {
             end.channel

@@ -10,8 +10,8 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.Membership;
+import dev.plinth.server.timeline.SpanRing;
 import dev.plinth.server.timeline.Timeline;
-import dev.plinth.server.timeline.Track;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.Clock;
 import java.util.LinkedHashMap;
@@ -78,7 +78,7 @@ public final class InsightProvider implements ExtensionProvider {
         Timeline timeline = member.opened().consensus().timeline();
         WriteAheadLog wal = member.opened().wal();
         if (wal != null) {
-            Track filling = timeline.filling();
+            SpanRing filling = timeline.filling();
             wal.observeFiller(filling::begin, nanos -> filling.end(0, nanos));
         }
         SlowCallRecord record = new SlowCallRecord(timeline, clock, log);

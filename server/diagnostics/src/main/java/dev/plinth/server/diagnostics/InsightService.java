@@ -16,8 +16,8 @@ import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.config.Build;
 import dev.plinth.server.diagnostics.latency.SlowCallRecord;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.SafeText;
-import dev.plinth.server.observability.TextForm;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.MvccRefusals;
 import dev.plinth.server.state.cluster.ClusterMember;
@@ -213,7 +213,8 @@ final class InsightService {
         return new Vitals(
                 MemberIds.text(member.memberId()),
                 "Plinth " + Build.OWN.version() + " as etcd " + member.serverVersion(),
-                new MetricsPage(TextForm.PROMETHEUS.write(context.measurements().metrics())),
+                new MetricsPage(
+                        ExpositionFormat.PROMETHEUS.write(context.measurements().metrics())),
                 member.members().stream()
                         .filter(other -> other.id() != member.memberId())
                         .collect(

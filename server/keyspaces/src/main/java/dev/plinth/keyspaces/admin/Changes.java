@@ -15,7 +15,7 @@ import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.observability.SafeText;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.result.RefusedException;
@@ -294,7 +294,7 @@ final class Changes {
 
     /** Proposes what a client's {@code alarm disarm} does, but needs no user of the keyspace. */
     private static void disarm(MemberState state) throws RefusedException, InterruptedException {
-        OwnProposals proposals = new OwnProposals(state.member());
+        InternalProposer proposals = new InternalProposer(state.member());
         await(proposals.afterBarrier());
         for (AlarmMember alarm : state.alarms().active()) {
             await(

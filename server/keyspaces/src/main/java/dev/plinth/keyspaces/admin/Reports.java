@@ -9,7 +9,7 @@ import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.diagnostics.Diagnosis;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.ArrayList;
@@ -99,7 +99,8 @@ record Reports(
     /** Starts a linearizable read, which completes with whether it has succeeded. */
     static CompletableFuture<Boolean> read(LocalMember member) {
         CompletableFuture<Boolean> result = new CompletableFuture<>();
-        member.readBarrier(Barrier.of(() -> result.complete(true), _ -> result.complete(false)));
+        member.readBarrier(
+                BarrierCallback.of(() -> result.complete(true), _ -> result.complete(false)));
         return result;
     }
 

@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.catalog;
 
 import com.google.protobuf.ByteString;
-import dev.plinth.server.state.apply.Addition;
+import dev.plinth.server.state.apply.ExtensionChange;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.result.RefusedException;
 import java.io.IOException;
@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * count of its proposer. A member that finds a higher count than its own is behind, until it gets a
  * {@link Change.Copy}. The log cannot help it, because its database is past these entries.
  */
-public final class CatalogStore implements Addition {
+public final class CatalogStore implements ExtensionChange {
     /** Called on the apply loop. It must not block. */
     public interface Listener {
         void keyspaceChanged(long clusterId);

@@ -10,8 +10,8 @@ import dev.plinth.server.clients.serving.StoreServices;
 import dev.plinth.server.http2.ConnectionHandler;
 import dev.plinth.server.http2.ConnectionMemory;
 import dev.plinth.server.lifecycle.StartException;
-import dev.plinth.server.observability.LineAllowance;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.LogRateLimiter;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
@@ -45,7 +45,7 @@ final class Doorway {
     private final ClientPorts ports;
     private final UnaryOperator<String> mainMetrics;
     private final Consumer<Refusal> onRefusal;
-    private final LineAllowance warnings;
+    private final LogRateLimiter warnings;
     private final Log log;
     private final Map<Long, TenantServices> services = new ConcurrentHashMap<>();
     private final Set<Connection> awaitingMain = ConcurrentHashMap.newKeySet();
@@ -67,7 +67,7 @@ final class Doorway {
         this.ports = ports;
         this.mainMetrics = mainMetrics;
         this.onRefusal = onRefusal;
-        this.warnings = new LineAllowance(clock);
+        this.warnings = new LogRateLimiter(clock);
         this.log = log;
         this.memory = new ConnectionMemory(heldBytesMax, this::warnOfCut);
         var _ = ports.mainServed().thenRun(this::serveAwaitingMain);

@@ -3,10 +3,10 @@ package dev.plinth.keyspaces.keeper;
 import com.google.protobuf.ByteString;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.server.boot.extension.OpenedMember;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.EntryProposal;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.state.apply.Addition;
+import dev.plinth.server.state.apply.ExtensionChange;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
@@ -53,7 +53,7 @@ public interface MainStore {
                 CompletableFuture<Void> done = new CompletableFuture<>();
                 long id = member.nextRequestId();
                 member.propose(
-                        new EntryProposal(id, Addition.entry(id, change)) {
+                        new EntryProposal(id, ExtensionChange.entry(id, change)) {
                             @Override
                             public void applied(ApplyResult result) {
                                 if (result instanceof ApplyResult.Refused(RefusedException why)) {
@@ -79,7 +79,7 @@ public interface MainStore {
 
             @Override
             public CompletionStage<Void> catchUp() {
-                return new OwnProposals(member).afterBarrier();
+                return new InternalProposer(member).afterBarrier();
             }
 
             @Override

@@ -5,7 +5,7 @@ import dev.plinth.raft.MessageType;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
-import dev.plinth.server.replication.peer.MessageGate;
+import dev.plinth.server.replication.peer.MessageFilter;
 import dev.plinth.server.replication.peer.MessageQueue;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.util.Arrays;
@@ -33,7 +33,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     private final long id;
     private final int run;
     private final MessageReceiver receiver;
-    private final MessageGate gate;
+    private final MessageFilter gate;
     private final Snapshots snapshots;
     private final SharedBytes.Share untaken;
 
@@ -59,7 +59,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
         this.id = id;
         this.run = links.newRun();
         this.receiver = receiver;
-        this.gate = new MessageGate(id, log);
+        this.gate = new MessageFilter(id, log);
         this.snapshots = snapshots;
         this.untaken = links.untaken().new Share();
     }
@@ -85,7 +85,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     }
 
     /** Knows the replicas that the group has removed. */
-    public MessageGate gate() {
+    public MessageFilter gate() {
         return gate;
     }
 

@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.members;
 
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * The keyspaces' say in changes of the cluster. The checks need neither a quorum of the main store
  * nor a turn of the agent, since a member that stops or is damaged may have neither.
  */
-record Gates(Site site, Surveyor surveyor, Removals removals) implements Dependents {
+record Gates(Site site, Surveyor surveyor, Removals removals) implements DependentGroups {
     /**
      * Nobody knows what will start under a new ID. An etcd that votes could lead, and would then
      * replace the catalog with its outdated copy. It would also remove members without asking.

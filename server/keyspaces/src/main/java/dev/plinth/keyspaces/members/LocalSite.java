@@ -5,7 +5,7 @@ import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.replication.consensus.ConsensusMember;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
@@ -75,7 +75,7 @@ record LocalSite(
 
     @Override
     public CompletionStage<Void> catchUp() {
-        return new OwnProposals(main).afterBarrier();
+        return new InternalProposer(main).afterBarrier();
     }
 
     @Override

@@ -7,7 +7,7 @@ import dev.plinth.server.agent.Agent;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.ClusterCalls;
-import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.walio.io.Clock;
@@ -106,7 +106,7 @@ public final class Members implements Agent {
         return new StopHandover(site, surveyor).run();
     }
 
-    Dependents gates() {
+    DependentGroups gates() {
         return new Gates(site, surveyor, removals);
     }
 

@@ -5,7 +5,7 @@ import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.ReplicationState;
 import dev.plinth.server.replication.consensus.ConsensusMember;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.Membership;
@@ -88,7 +88,7 @@ record ReplicaGroup(ConsensusMember member, Membership membership, ClusterCalls 
                 switch (change) {
                     // Listing the alarms needs no permission, and works during any of them.
                     case Change.Probe() ->
-                            new OwnProposals(member)
+                            new InternalProposer(member)
                                     .executed(
                                             InternalRaftRequest.ALARM_FIELD_NUMBER,
                                             AlarmRequest.getDefaultInstance());

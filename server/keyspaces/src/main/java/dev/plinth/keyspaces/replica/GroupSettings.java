@@ -8,9 +8,9 @@ import dev.plinth.server.agent.Agent;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.state.auth.Names;
+import dev.plinth.server.state.auth.AuthNames;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Clock;
@@ -30,7 +30,7 @@ final class GroupSettings implements Agent {
     private static final long PAUSE_NANOS_MAX = 5_000_000_000L;
 
     private final LocalMember member;
-    private final OwnProposals proposals;
+    private final InternalProposer proposals;
     private final String name;
     private final Supplier<@Nullable CompatVersion> mainVersion;
     private final Runnable announced;
@@ -55,8 +55,8 @@ final class GroupSettings implements Agent {
             Supplier<@Nullable CompatVersion> mainVersion,
             Runnable announced) {
         this.member = member;
-        this.proposals = new OwnProposals(member);
-        this.name = Names.readable(around.config().identity().name());
+        this.proposals = new InternalProposer(member);
+        this.name = AuthNames.readable(around.config().identity().name());
         this.mainVersion = mainVersion;
         this.announced = announced;
         this.clock = around.clock();

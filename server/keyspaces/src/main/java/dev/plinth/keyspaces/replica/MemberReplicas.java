@@ -29,7 +29,7 @@ import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
-import dev.plinth.server.state.storage.FoundLog;
+import dev.plinth.server.state.storage.OpenedLog;
 import dev.plinth.server.state.storage.WalFiles;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.walio.WalObserver;
@@ -367,7 +367,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
 
     private boolean hasEntries(DataDir dir) throws IOException, StartException {
         Log quiet = main.log().scoped("data-dir", dir.root().toString(), LogLevel.INFO::equals);
-        FoundLog found =
+        OpenedLog found =
                 new WalFiles(
                                 main.disk(),
                                 main.clock(),

@@ -3,9 +3,9 @@ package dev.plinth.keyspaces.replica;
 import dev.plinth.keyspaces.replica.Replica.End;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.process.Lifecycle;
-import dev.plinth.server.observability.LineAllowance;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogLevel;
+import dev.plinth.server.observability.LogRateLimiter;
 import dev.plinth.server.state.storage.DamageException;
 import java.time.Instant;
 import java.util.Objects;
@@ -17,7 +17,7 @@ final class ReplicaLife {
     private final FencedDisk disk;
     private final Runnable onChange;
     private final Log log;
-    private final LineAllowance infoLines;
+    private final LogRateLimiter infoLines;
     private final AtomicReference<@Nullable End> end = new AtomicReference<>();
     private volatile Runnable refusal = () -> {};
     private volatile boolean isAnnounced;
@@ -28,7 +28,7 @@ final class ReplicaLife {
         this.disk = new FencedDisk(main.disk());
         this.onChange = onChange;
         this.infoLines =
-                new LineAllowance(() -> Instant.EPOCH.plusNanos(main.clock().monotonicNanos()));
+                new LogRateLimiter(() -> Instant.EPOCH.plusNanos(main.clock().monotonicNanos()));
         this.log =
                 main.log()
                         .scoped(

@@ -8,7 +8,7 @@ import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.Message;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.RaftLoop;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.server.testing.QuietLog;
@@ -404,7 +404,8 @@ class RestSimulationTest {
                 .awaitApplied(
                         1000,
                         3 * SECOND,
-                        Barrier.of(() -> waiter.complete(null), waiter::completeExceptionally));
+                        BarrierCallback.of(
+                                () -> waiter.complete(null), waiter::completeExceptionally));
         net.run(3500 * MILLI);
         assertThat(waiter).isCompletedExceptionally();
         assertRest(all());

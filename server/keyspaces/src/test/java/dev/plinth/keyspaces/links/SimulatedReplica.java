@@ -16,7 +16,7 @@ import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.consensus.MemberChanges;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberJson;
@@ -190,7 +190,7 @@ final class SimulatedReplica {
     }
 
     CompletableFuture<Void> put() {
-        return new OwnProposals(member())
+        return new InternalProposer(member())
                 .executed(
                         InternalRaftRequest.PUT_FIELD_NUMBER,
                         PutRequest.newBuilder().setKey(ByteString.copyFromUtf8("k")).build())
@@ -216,7 +216,7 @@ final class SimulatedReplica {
     }
 
     CompletableFuture<Void> read() {
-        return new OwnProposals(member()).afterBarrier().toCompletableFuture();
+        return new InternalProposer(member()).afterBarrier().toCompletableFuture();
     }
 
     /** Ends it without a last checkpoint. */

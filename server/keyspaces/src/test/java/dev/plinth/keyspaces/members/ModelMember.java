@@ -5,7 +5,7 @@ import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
-import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.testing.TestClock;
@@ -67,7 +67,7 @@ final class ModelMember {
         return Objects.requireNonNull(run).agent;
     }
 
-    Dependents gates() {
+    DependentGroups gates() {
         return agent().gates();
     }
 

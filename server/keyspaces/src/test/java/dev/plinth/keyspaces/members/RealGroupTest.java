@@ -11,7 +11,7 @@ import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.ClusterCalls;
-import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.result.RefusedException;
@@ -176,7 +176,7 @@ class RealGroupTest {
         }
     }
 
-    private static final class Objecting implements Dependents {
+    private static final class Objecting implements DependentGroups {
         @Override
         public CompletionStage<Void> checkNewVoter() {
             return CompletableFuture.failedStage(RefusedException.unmapped("voter"));

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.TestHost.Watched;
 import dev.plinth.server.boot.extension.OpenedMember;
-import dev.plinth.server.replication.maintenance.Shrinker;
+import dev.plinth.server.replication.maintenance.IdleShrinker;
 import dev.plinth.server.testing.TestClock;
 import dev.plinth.walio.WriteAheadLog;
 import dev.plinth.walio.io.Disk;
@@ -142,7 +142,7 @@ class FootprintTest {
         assertThat(diskBytes(log)).isGreaterThan(8 * MIB);
 
         WriteAheadLog wal = Objects.requireNonNull(opened.wal());
-        Shrinker shrinker = new Shrinker(wal, opened.consensus(), opened.backend());
+        IdleShrinker shrinker = new IdleShrinker(wal, opened.consensus(), opened.backend());
         long committed = busy.member().committedIndex();
         waiter = Thread.currentThread();
         while (true) {

@@ -11,7 +11,7 @@ import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.storage.DataDir;
-import dev.plinth.server.state.storage.FoundLog;
+import dev.plinth.server.state.storage.OpenedLog;
 import dev.plinth.server.state.storage.RestoredDatabase;
 import dev.plinth.server.state.storage.WalFiles;
 import dev.plinth.server.state.storage.WalMetadata;
@@ -124,7 +124,7 @@ class ReplicaFoldersTest {
                         folders.directory(SHOP),
                         folders.separateLog(SHOP, id),
                         main.log());
-        FoundLog log =
+        OpenedLog log =
                 new WalFiles(
                                 main.disk(),
                                 main.clock(),

@@ -34,8 +34,8 @@ import dev.plinth.server.diagnostics.MetricsPage;
 import dev.plinth.server.diagnostics.Vitals;
 import dev.plinth.server.memory.Allowance;
 import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.observability.TextForm;
 import dev.plinth.server.state.snapshot.SnapshotSink;
 import io.grpc.Status;
 import io.netty.handler.codec.http.EmptyHttpHeaders;
@@ -91,7 +91,8 @@ class ShortageTest extends OnSmallDisks {
     }
 
     private List<String> doctor() {
-        String page = TextForm.PROMETHEUS.write(store.replica().opened().around().metrics());
+        String page =
+                ExpositionFormat.PROMETHEUS.write(store.replica().opened().around().metrics());
         return Examination.of(new Vitals("1", "v", new MetricsPage(page), Map.of(), Set.of(), 1, 0))
                 .findings()
                 .stream()

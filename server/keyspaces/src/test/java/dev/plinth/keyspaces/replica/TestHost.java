@@ -25,7 +25,7 @@ import dev.plinth.server.memory.MemoryShare;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.PeerTransport;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
@@ -205,11 +205,11 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
         }
 
         void execute(int field, MessageLite request) {
-            new OwnProposals(member()).executed(field, request).toCompletableFuture().join();
+            new InternalProposer(member()).executed(field, request).toCompletableFuture().join();
         }
 
         long revision() {
-            new OwnProposals(member()).afterBarrier().toCompletableFuture().join();
+            new InternalProposer(member()).afterBarrier().toCompletableFuture().join();
             return replica.opened().store().currentRevision();
         }
     }

@@ -1,6 +1,6 @@
 package dev.plinth.lab.bench;
 
-import dev.plinth.server.observability.TextForm;
+import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.text.GoDuration;
 import dev.plinth.tools.load.Latencies;
 import dev.plinth.tools.load.SecondSeries;
@@ -122,6 +122,6 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
 
     /** Formats a number with as few digits as possible, like Go's {@code %g}. */
     static String shortest(double value) {
-        return TextForm.shortest(value, PLAIN_EXPONENT_MAX);
+        return ExpositionFormat.shortest(value, PLAIN_EXPONENT_MAX);
     }
 }

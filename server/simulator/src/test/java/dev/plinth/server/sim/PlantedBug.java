@@ -2,9 +2,9 @@ package dev.plinth.server.sim;
 
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.agent.Agent;
-import dev.plinth.server.replication.consensus.SnapshotKeeper;
+import dev.plinth.server.replication.consensus.LogTruncator;
 import dev.plinth.server.replication.consensus.WalWriter;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.sim.availability.TwinSimulation;
 import dev.plinth.walio.io.DiskFile;
 import java.lang.classfile.CodeBuilder;
@@ -82,7 +82,7 @@ public enum PlantedBug {
     /** The response to an earlier round also confirms reads that arrived after that round began. */
     OLD_RESPONSE_CONFIRMS_NEW_READS(
             in(
-                    "dev.plinth.server.replication.reads.Rounds",
+                    "dev.plinth.server.replication.reads.ReadIndexRounds",
                     "roundOf",
                     returning("contains", 1).andThen(readAs("committedIndex", 0)))),
 
@@ -227,13 +227,13 @@ public enum PlantedBug {
 
     /** A follower cuts the tail of its old log in memory, although it has installed a snapshot. */
     OLD_LOG_TRIMMED_AFTER_SNAPSHOT(
-            in(SnapshotKeeper.class, "trim", readAs("restoredAt", 0)),
-            in(SnapshotKeeper.class, "dropUnneeded", returningAtRestoredIndex())),
+            in(LogTruncator.class, "trim", readAs("restoredAt", 0)),
+            in(LogTruncator.class, "dropUnneeded", returningAtRestoredIndex())),
 
     /** A member accepts entries however many bytes of them it has not applied yet. */
     BACKLOG_UNBOUNDED(
             in(
-                    "dev.plinth.server.replication.proposals.Backlog",
+                    "dev.plinth.server.replication.proposals.ApplyBacklog",
                     "appended",
                     atStart(CodeBuilder::return_))),
 
@@ -283,7 +283,7 @@ public enum PlantedBug {
     /** A removed leader disconnects and exits before the others know of the removal. */
     REMOVED_LEADER_LEAVES_AT_ONCE(
             in(
-                    "dev.plinth.server.replication.consensus.Departure",
+                    "dev.plinth.server.replication.consensus.RemovalShutdown",
                     "tick",
                     readAs("removedNanos", Long.MIN_VALUE / 2)),
             in(
@@ -464,7 +464,7 @@ public enum PlantedBug {
     }
 
     private static CodeTransform returningAtRestoredIndex() {
-        ClassDesc owner = ClassDesc.of(SnapshotKeeper.class.getName());
+        ClassDesc owner = ClassDesc.of(LogTruncator.class.getName());
         return atStart(code ->
                 code.aload(0)
                         .getfield(owner, "restoredAt", ConstantDescs.CD_long)
@@ -487,7 +487,7 @@ public enum PlantedBug {
         return atStart(code ->
                 code.aload(6)
                         .invokeinterface(
-                                ClassDesc.of(Barrier.class.getName()),
+                                ClassDesc.of(BarrierCallback.class.getName()),
                                 "passed",
                                 MethodTypeDesc.of(ConstantDescs.CD_void))
                         .return_());

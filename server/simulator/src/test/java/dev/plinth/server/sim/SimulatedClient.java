@@ -18,7 +18,7 @@ import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.state.apply.MvccRefusals;
@@ -211,7 +211,7 @@ public final class SimulatedClient {
             case RANGE ->
                     asked.member()
                             .readBarrier(
-                                    new Barrier() {
+                                    new BarrierCallback() {
                                         @Override
                                         public void passed() {
                                             range(operation, asked);

@@ -8,7 +8,7 @@ import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
@@ -44,7 +44,7 @@ public final class AutopilotService {
     }
 
     private void propose(AlarmRequest change, UnaryCall call) {
-        new OwnProposals(state.member())
+        new InternalProposer(state.member())
                 .propose(
                         InternalRaftRequest.ALARM_FIELD_NUMBER,
                         change,

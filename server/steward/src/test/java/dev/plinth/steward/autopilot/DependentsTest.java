@@ -2,7 +2,7 @@ package dev.plinth.steward.autopilot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.testing.TestClock;
 import dev.plinth.steward.Steward;
@@ -28,7 +28,7 @@ class DependentsTest {
         cluster.pass(30);
         assertThat(cluster.actions).isEmpty();
         assertThat(learner.log.has("no vote for 6")).isTrue();
-        learner.dependents = Dependents.NONE;
+        learner.dependents = DependentGroups.NONE;
         cluster.pass(30);
         assertThat(cluster.actions).containsExactly("m6 promotes itself");
     }
@@ -84,7 +84,7 @@ class DependentsTest {
         }
     }
 
-    private final class Objecting implements Dependents {
+    private final class Objecting implements DependentGroups {
         @Override
         public CompletionStage<Void> checkPromotion(long id) {
             return refuse("no vote for " + id);

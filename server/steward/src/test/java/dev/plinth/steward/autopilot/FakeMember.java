@@ -5,7 +5,7 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.testing.AwaitedLines;
@@ -57,7 +57,7 @@ final class FakeMember implements Controls, Peers {
     boolean hasPinnedPages;
     long upSince;
     int surveys;
-    Dependents dependents = Dependents.NONE;
+    DependentGroups dependents = DependentGroups.NONE;
 
     private final FakeCluster cluster;
     final Steward steward;
@@ -191,7 +191,7 @@ final class FakeMember implements Controls, Peers {
     }
 
     @Override
-    public Dependents dependents() {
+    public DependentGroups dependents() {
         return dependents;
     }
 

@@ -6,7 +6,7 @@ import dev.plinth.server.config.ConfigRules;
 import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberJson;
@@ -115,8 +115,8 @@ class RepairsTest {
         }
 
         @Override
-        public Dependents dependents() {
-            return Dependents.NONE;
+        public DependentGroups dependents() {
+            return DependentGroups.NONE;
         }
 
         @Override

@@ -25,8 +25,8 @@ import dev.plinth.server.backup.restore.HistoryChoice.Extent;
 import dev.plinth.server.backup.restore.HistorySurvey;
 import dev.plinth.server.backup.restore.KeyCollector;
 import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.observability.TextForm;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.MemoryTarget;
@@ -301,7 +301,7 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
 
         double metric(String name) {
             String start = "plinth_backup_" + name + " ";
-            return TextForm.PROMETHEUS
+            return ExpositionFormat.PROMETHEUS
                     .write(registry)
                     .lines()
                     .filter(line -> line.startsWith(start))

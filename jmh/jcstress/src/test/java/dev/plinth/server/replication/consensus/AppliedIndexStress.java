@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.consensus;
 
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.openjdk.jcstress.annotations.Actor;
@@ -40,7 +40,7 @@ public class AppliedIndexStress {
                 1,
                 Long.MAX_VALUE,
                 EtcdError.TIMEOUT,
-                new Barrier() {
+                new BarrierCallback() {
                     @Override
                     public void passed() {
                         seen = effect;

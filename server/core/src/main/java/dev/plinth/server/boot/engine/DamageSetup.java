@@ -6,10 +6,10 @@ import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.ConsensusMember;
-import dev.plinth.server.replication.maintenance.DamageWatch;
+import dev.plinth.server.replication.maintenance.DamageMonitor;
 import dev.plinth.server.replication.reconfiguration.CorruptionHandover;
 import dev.plinth.server.replication.reconfiguration.DamageHandover;
-import dev.plinth.server.replication.reconfiguration.Succession;
+import dev.plinth.server.replication.reconfiguration.SuccessorFinder;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.PageDamage;
@@ -43,14 +43,14 @@ public final class DamageSetup {
 
     /** Creates the tasks of every member. Call this before its loops start. */
     public Consumer<Timers> watch(
-            Engine engine, MemberCore core, Succession succession, Runnable startAgain)
+            Engine engine, MemberCore core, SuccessorFinder successorFinder, Runnable startAgain)
             throws StartException {
         ConsensusMember member = core.consensus().member();
         PageDamage pages = engine.opener().damage();
-        DamageWatch watch;
+        DamageMonitor watch;
         try {
             watch =
-                    new DamageWatch(
+                    new DamageMonitor(
                             core.consensus(),
                             pages,
                             engine.store().compactor(),
@@ -61,10 +61,15 @@ public final class DamageSetup {
             throw new StartException("cannot access member directory: " + e.getMessage(), e);
         }
         long electionNanos = TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis());
-        CorruptionHandover suspects = new CorruptionHandover(succession, clock, electionNanos, log);
+        CorruptionHandover suspects =
+                new CorruptionHandover(successorFinder, clock, electionNanos, log);
         DamageHandover handover =
                 new DamageHandover(
-                        succession, core.states()::takeDamagedTransfer, clock, electionNanos, log);
+                        successorFinder,
+                        core.states()::takeDamagedTransfer,
+                        clock,
+                        electionNanos,
+                        log);
         metrics.gauge(
                 "plinth_damaged_pages",
                 "Damaged pages that this member has met in its database file since its last clean scrub.",

@@ -9,7 +9,7 @@ import dev.plinth.server.state.cluster.MemberVersion;
 import dev.plinth.server.state.cluster.Membership;
 import dev.plinth.server.state.storage.BackendOpener;
 import dev.plinth.server.state.storage.BackendSlot;
-import dev.plinth.server.state.storage.FoundLog;
+import dev.plinth.server.state.storage.OpenedLog;
 import java.util.List;
 
 /**
@@ -30,7 +30,7 @@ public record Engine(
         AlarmStore alarms,
         Membership membership,
         MemberVersion version,
-        FoundLog found,
+        OpenedLog found,
         List<Peer> peers,
         List<ClusterMember> existing) {
     /** Returns this engine without the log's entries. They are only needed to create raft. */

@@ -30,12 +30,12 @@ import dev.plinth.server.state.storage.BackendSlot;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
-import dev.plinth.server.state.storage.ForcedCluster;
+import dev.plinth.server.state.storage.ForceNewCluster;
 import dev.plinth.server.state.storage.FormerVersion;
-import dev.plinth.server.state.storage.FoundLog;
 import dev.plinth.server.state.storage.LogChecks;
-import dev.plinth.server.state.storage.LostLog;
+import dev.plinth.server.state.storage.LostLogRecovery;
 import dev.plinth.server.state.storage.MarkFile;
+import dev.plinth.server.state.storage.OpenedLog;
 import dev.plinth.server.state.storage.PageDamage;
 import dev.plinth.server.state.storage.SpaceLog;
 import dev.plinth.server.state.storage.StartDefragmentation;
@@ -126,7 +126,7 @@ public final class EngineOpener {
         new StartDefragmentation(config.storage().startDefragMegabytes(), log).run(backend, clock);
         dir.removeLeftovers();
         LogChecks checks = new LogChecks(backend, dir.database(), log);
-        FoundLog found;
+        OpenedLog found;
         if (plan == null) {
             found = files.open(backend.consistentIndex(), closed);
             parts.onClose("log", found.log());
@@ -176,7 +176,7 @@ public final class EngineOpener {
         if (isRestart && config.storage().allowsLostLog()) {
             // If the log ends before the state in the database, this begins a new one after it.
             found =
-                    new LostLog(log)
+                    new LostLogRecovery(log)
                             .beginBehind(
                                     backend,
                                     found,
@@ -185,7 +185,7 @@ public final class EngineOpener {
         }
         if (isRestart && config.cluster().forceNewCluster()) {
             found =
-                    new ForcedCluster(WalFiles.form(first), log)
+                    new ForceNewCluster(WalFiles.form(first), log)
                             .apply(found, backend.consistentIndex(), membership.view());
         }
         long beginNanos = clock.monotonicNanos();

@@ -27,7 +27,7 @@ import dev.plinth.server.observability.Gauge;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.Consensus;
-import dev.plinth.server.replication.consensus.SnapshotKeeper;
+import dev.plinth.server.replication.consensus.LogTruncator;
 import dev.plinth.server.replication.consensus.TieredStorage;
 import dev.plinth.server.replication.hashes.SuspectSnapshots;
 import dev.plinth.server.state.apply.Applier;
@@ -45,10 +45,10 @@ import dev.plinth.server.state.snapshot.ReceivedSnapshots;
 import dev.plinth.server.state.snapshot.SnapshotInstaller;
 import dev.plinth.server.state.storage.BackendSlot;
 import dev.plinth.server.state.storage.DataDir;
-import dev.plinth.server.state.storage.FoundLog;
+import dev.plinth.server.state.storage.OpenedLog;
 import dev.plinth.server.state.storage.SnapFiles;
 import dev.plinth.server.state.storage.StateReplacement;
-import dev.plinth.server.state.storage.StorageVersionKeeper;
+import dev.plinth.server.state.storage.StorageVersionMonitor;
 import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.server.state.storage.WalFiles;
 import dev.plinth.server.threads.CallThreads;
@@ -104,8 +104,8 @@ public record MemberCore(
         BackendSlot backend = engine.backend();
         BackendQuota quota =
                 new BackendQuota(config.storage().quotaBytes(), () -> backend.get().sizeBytes());
-        StorageVersionKeeper storageVersion =
-                new StorageVersionKeeper(backend, engine.membership(), config.compat(), log);
+        StorageVersionMonitor storageVersion =
+                new StorageVersionMonitor(backend, engine.membership(), config.compat(), log);
         AuthStore auth = authStore(engine, around, random, passwords);
         ReceivedSnapshots received =
                 new ReceivedSnapshots(
@@ -331,7 +331,7 @@ public record MemberCore(
             throws StartException {
         ServerConfig config = around.config();
         ServerConfig.Raft raft = config.raft();
-        FoundLog found = engine.found();
+        OpenedLog found = engine.found();
         MemoryShare share = engine.opener().share();
         Allowance logBytes = share.of(MemoryShare.Kind.LOG).outOf(plan::logBytes);
         // While the member is alone, its raft loop does the work of the other two. That would
@@ -350,7 +350,7 @@ public record MemberCore(
                             drivesWorkers,
                             share.of(MemoryShare.Kind.FORWARDED).outOf(plan::proposalBytes),
                             logBytes,
-                            new SnapshotKeeper.Settings(
+                            new LogTruncator.Settings(
                                     engine.membership().localId(),
                                     raft.snapshotCount(),
                                     raft.catchUpEntries(),
@@ -390,6 +390,6 @@ public record MemberCore(
         }
         return raft.catchUpBytes() > 0
                 ? most
-                : () -> Math.min(most.getAsLong(), SnapshotKeeper.SPARE_BYTES);
+                : () -> Math.min(most.getAsLong(), LogTruncator.SPARE_BYTES);
     }
 }

@@ -8,7 +8,7 @@ import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.state.cluster.ClusterVersionMetric;
 import dev.plinth.server.state.cluster.MemberVersion;
 import dev.plinth.server.state.storage.FormerVersion;
-import dev.plinth.server.state.storage.StorageVersionKeeper;
+import dev.plinth.server.state.storage.StorageVersionMonitor;
 import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
 
@@ -17,7 +17,7 @@ final class MemberHooks implements Consensus.Hooks {
     private final Lessor lessor;
     private final MemberVersion version;
     private final FormerVersion formerVersion;
-    private final StorageVersionKeeper storageVersion;
+    private final StorageVersionMonitor storageVersion;
     private final ClusterVersionMetric clusterVersion;
     private final Counter leaderChanges;
     private final Counter lateHeartbeats;
@@ -32,7 +32,7 @@ final class MemberHooks implements Consensus.Hooks {
      */
     MemberHooks(
             Engine engine,
-            StorageVersionKeeper storageVersion,
+            StorageVersionMonitor storageVersion,
             ClusterVersionMetric clusterVersion,
             Surroundings around,
             Runnable removal) {

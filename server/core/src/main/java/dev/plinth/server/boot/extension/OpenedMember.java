@@ -7,9 +7,9 @@ import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.server.replication.consensus.Consensus;
-import dev.plinth.server.state.apply.Addition;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.BackendQuota;
+import dev.plinth.server.state.apply.ExtensionChange;
 import dev.plinth.server.state.cluster.Membership;
 import dev.plinth.server.state.storage.BackendSlot;
 import dev.plinth.server.state.storage.PageDamage;
@@ -41,7 +41,7 @@ public record OpenedMember(
         Membership membership,
         Consensus consensus,
         ApplyLoop.EntryApplier applier,
-        Consumer<Addition> additions,
+        Consumer<ExtensionChange> additions,
         RunningParts parts) {
 
     public static OpenedMember of(

@@ -9,7 +9,7 @@ import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.GrpcChannels;
 import dev.plinth.server.outbound.Routes;
 import dev.plinth.server.outbound.Sockets;
-import dev.plinth.server.tls.LoggedRenewals;
+import dev.plinth.server.tls.LoggingReloadListener;
 import dev.plinth.server.tls.TlsException;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
@@ -94,7 +94,7 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
                             discovery.skipsVerification(),
                             TlsProfile.Offer.GRPC);
             return new Dialer(
-                    LoggedRenewals.open(profile, InstantSource.system(), log),
+                    LoggingReloadListener.open(profile, InstantSource.system(), log),
                     why -> log.warn("cannot connect to the discovery service", "error", why));
         } catch (IOException | TlsException e) {
             throw new StartException("TLS of the discovery service: " + e.getMessage(), e);

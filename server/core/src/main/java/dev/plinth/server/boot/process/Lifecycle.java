@@ -5,7 +5,7 @@ import dev.plinth.server.boot.formation.JoinedCluster;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
-import dev.plinth.server.lifecycle.Warmth;
+import dev.plinth.server.lifecycle.WarmUpState;
 import dev.plinth.server.observability.Log;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -29,7 +29,7 @@ public final class Lifecycle {
     private final @Nullable Runnable halt;
 
     private final Runnable beforeServing;
-    private final Warmth warmth;
+    private final WarmUpState warmUpState;
     private final Consumer<SocketLoops> onServing;
     private final CountDownLatch ended = new CountDownLatch(1);
     private final CompletableFuture<Boolean> running = new CompletableFuture<>();
@@ -50,13 +50,14 @@ public final class Lifecycle {
      * @param notifySocket where systemd waits until clients are served; empty if it does not
      * @param beforeServing may delay the first clients for a moment
      */
-    public Lifecycle(Log log, String notifySocket, Runnable beforeServing, Warmth warmth) {
+    public Lifecycle(
+            Log log, String notifySocket, Runnable beforeServing, WarmUpState warmUpState) {
         this(
                 log,
                 null,
                 beforeServing,
-                warmth,
-                sockets -> InitDaemon.readyInBackground(notifySocket, sockets, log));
+                warmUpState,
+                sockets -> SystemdNotifier.readyInBackground(notifySocket, sockets, log));
     }
 
     /**
@@ -64,18 +65,18 @@ public final class Lifecycle {
      * @param onServing runs when clients are served
      */
     public Lifecycle(Log log, Runnable halt, Consumer<SocketLoops> onServing) {
-        this(log, halt, () -> {}, Warmth.warm(), onServing);
+        this(log, halt, () -> {}, WarmUpState.warm(), onServing);
     }
 
     private Lifecycle(
             Log log,
             @Nullable Runnable halt,
             Runnable beforeServing,
-            Warmth warmth,
+            WarmUpState warmUpState,
             Consumer<SocketLoops> onServing) {
         this.log = log;
         this.beforeServing = beforeServing;
-        this.warmth = warmth;
+        this.warmUpState = warmUpState;
         this.halt = halt;
         this.onServing = onServing;
     }
@@ -86,8 +87,8 @@ public final class Lifecycle {
     }
 
     /** Whether the process has finished its warm-up. An embedded member has none, and is warm. */
-    public Warmth warmth() {
-        return warmth;
+    public WarmUpState warmUpState() {
+        return warmUpState;
     }
 
     /** Sets what a standalone server does last if an agent fails. It must not take long. */
@@ -133,9 +134,9 @@ public final class Lifecycle {
     }
 
     private void endAtStart() {
-        EndSignal signal = EndSignal.received();
-        if (signal != EndSignal.NONE) {
-            ProcessEnd.bySignal(log, signal);
+        ShutdownSignal signal = ShutdownSignal.received();
+        if (signal != ShutdownSignal.NONE) {
+            ProcessExit.bySignal(log, signal);
         }
     }
 
@@ -147,14 +148,14 @@ public final class Lifecycle {
         Thread hook =
                 new Thread(
                         () -> {
-                            EndSignal signal = EndSignal.received();
+                            ShutdownSignal signal = ShutdownSignal.received();
                             log.info("received signal; shutting down", "signal", signal.words());
                             parts.close();
                             if (ProcessHandle.current().pid() == 1) {
                                 // The kernel does not let a signal end this process.
-                                ProcessEnd.halt(log, 0, () -> {});
+                                ProcessExit.halt(log, 0, () -> {});
                             }
-                            ProcessEnd.bySignal(log, signal);
+                            ProcessExit.bySignal(log, signal);
                         },
                         "signal");
         try {
@@ -249,7 +250,7 @@ public final class Lifecycle {
 
     private void stopNow() {
         if (halt == null) {
-            ProcessEnd.halt(log, FAILED, beforeHalt);
+            ProcessExit.halt(log, FAILED, beforeHalt);
         } else {
             halt.run();
         }

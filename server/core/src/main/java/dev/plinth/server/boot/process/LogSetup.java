@@ -86,7 +86,7 @@ public final class LogSetup {
 
     /**
      * From now on, no thread waits for the sink's present targets, nor for standard error, where
-     * Java and libraries print. See {@link ProcessEnd} for the last lines.
+     * Java and libraries print. See {@link ProcessExit} for the last lines.
      */
     public static void writeInBackground(LogSink sink) {
         ThreadFactory threads = Thread.ofPlatform().daemon().name("log-output").factory();

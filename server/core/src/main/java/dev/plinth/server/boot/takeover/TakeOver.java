@@ -1,7 +1,7 @@
 package dev.plinth.server.boot.takeover;
 
 import dev.plinth.server.boot.engine.MemberCore;
-import dev.plinth.server.boot.process.InitDaemon;
+import dev.plinth.server.boot.process.SystemdNotifier;
 import dev.plinth.server.boot.takeover.Inheritance.ClosedFiles;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
@@ -210,10 +210,10 @@ public final class TakeOver {
                 "pid",
                 pid);
         // First, because systemd stops the whole service when its main process ends.
-        InitDaemon.setMainProcess(notifySocket, ProcessHandle.current().pid(), log);
+        SystemdNotifier.setMainProcess(notifySocket, ProcessHandle.current().pid(), log);
         switchNanos = clock.monotonicNanos();
         if (!old.process().terminate()) {
-            InitDaemon.setMainProcess(notifySocket, pid, log);
+            SystemdNotifier.setMainProcess(notifySocket, pid, log);
             throw new StartException("this process may not send SIGTERM to process " + pid);
         }
         boolean _ = old.process().awaitEnd(Polling.FOR_EVER, clock);
@@ -313,7 +313,7 @@ public final class TakeOver {
         Link link = old.link();
         try (old) {
             if (link != null) {
-                InitDaemon.setMainProcess(notifySocket, ProcessHandle.current().pid(), log);
+                SystemdNotifier.setMainProcess(notifySocket, ProcessHandle.current().pid(), log);
                 link.send(Message.of(Link.STARTED));
             }
         } catch (IOException _) {

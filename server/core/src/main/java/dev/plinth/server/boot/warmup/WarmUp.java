@@ -3,7 +3,7 @@ package dev.plinth.server.boot.warmup;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
-import dev.plinth.server.lifecycle.Warmth;
+import dev.plinth.server.lifecycle.WarmUpState;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.text.GoDuration;
@@ -97,7 +97,7 @@ public final class WarmUp {
     private final Times times;
     private final Clock clock;
     private final Log log;
-    private final Warmth warmth;
+    private final WarmUpState warmUpState;
     private final AtomicBoolean haveAllCallsBegun = new AtomicBoolean();
     private volatile boolean wantsFirstCalls = true;
     private volatile boolean isProcessEnding;
@@ -109,7 +109,7 @@ public final class WarmUp {
         this.times = times;
         this.clock = clock;
         this.log = log;
-        this.warmth = plan.hasAllCalls() ? Warmth.cold() : Warmth.warm();
+        this.warmUpState = plan.hasAllCalls() ? WarmUpState.cold() : WarmUpState.warm();
     }
 
     /** The warm-up of this process. Nothing runs yet. */
@@ -125,8 +125,8 @@ public final class WarmUp {
                 log);
     }
 
-    public Warmth warmth() {
-        return warmth;
+    public WarmUpState warmUpState() {
+        return warmUpState;
     }
 
     /**
@@ -163,7 +163,7 @@ public final class WarmUp {
                 threads().newThread(() -> makeAllCallsSoon(isAlone)).start();
             } catch (OutOfMemoryError _) {
                 // The system allows no further thread.
-                warmth.markWarm();
+                warmUpState.markWarm();
             }
         }
     }
@@ -184,12 +184,12 @@ public final class WarmUp {
     /** The work has a thread of its own, so the limit also holds if it hangs. */
     private void makeAllCalls(boolean isAlone, boolean hasMember, Duration limit) {
         long begin = clock.monotonicNanos();
-        BooleanSupplier isWanted = () -> !warmth.isWarm() && !isProcessEnding;
+        BooleanSupplier isWanted = () -> !warmUpState.isWarm() && !isProcessEnding;
         Future<?> running = start(() -> work.allCalls(isAlone, hasMember, isWanted));
         String outcome = outcome(running, limit);
         String took = GoDuration.format(clock.monotonicNanos() - begin);
         log.info("ended the warm-up", "outcome", outcome, "took", took);
-        warmth.markWarm();
+        warmUpState.markWarm();
     }
 
     /**

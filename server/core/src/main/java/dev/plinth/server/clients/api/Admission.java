@@ -20,7 +20,7 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Flow;
 import dev.plinth.server.fair.Resource;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.apply.NamespaceCheck;
@@ -375,7 +375,7 @@ final class Admission {
      * of the raft or apply loop, even on the same thread, and must not read for clients. A short
      * read then goes to its connection's loop, which has to wake up for the response anyway.
      */
-    private final class AfterBarrier implements Barrier, Runnable {
+    private final class AfterBarrier implements BarrierCallback, Runnable {
         private final KvCall call;
         private final boolean isShort;
 

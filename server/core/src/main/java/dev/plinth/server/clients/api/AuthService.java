@@ -14,9 +14,9 @@ import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.auth.AuthNames;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
-import dev.plinth.server.state.auth.Names;
 import dev.plinth.server.state.auth.Passwords;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
@@ -124,7 +124,7 @@ final class AuthService {
         slowly(
                 call,
                 () -> {
-                    Names.checkLength(request.getName());
+                    AuthNames.checkLength(request.getName());
                     AuthUserAddRequest.Builder entry = request.toBuilder().clearPassword();
                     if (!request.getOptions().getNoPassword()) {
                         entry.setHashedPassword(passwords.hash(request.getPassword()));
@@ -138,7 +138,7 @@ final class AuthService {
 
     void addRole(AuthRoleAddRequest request, UnaryCall call) {
         try {
-            Names.checkLength(request.getName());
+            AuthNames.checkLength(request.getName());
         } catch (RefusedException refused) {
             call.refuse(refused);
             return;

@@ -1,11 +1,11 @@
 package dev.plinth.server.clients.api;
 
 import dev.plinth.server.clients.call.UnaryCall;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.state.result.RefusedException;
 
 /** Continues a call after a successful wait, and fails it otherwise. */
-final class CallBarrier implements Barrier {
+final class CallBarrier implements BarrierCallback {
     private final UnaryCall call;
     private final Runnable next;
 
@@ -19,7 +19,7 @@ final class CallBarrier implements Barrier {
      *
      * @param next must not block
      */
-    static Barrier pinning(UnaryCall call, Runnable next) {
+    static BarrierCallback pinning(UnaryCall call, Runnable next) {
         call.pin();
         return new CallBarrier(call, next);
     }

@@ -1,7 +1,7 @@
 package dev.plinth.server.clients.api;
 
 import dev.plinth.mvcc.lease.Lessor;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import java.util.concurrent.CompletableFuture;
 
@@ -26,7 +26,11 @@ final class EarlyCommits {
      * leader does not know which entries of earlier terms are revocations.
      */
     static void awaitTimeToLive(
-            long lease, boolean withKeys, LocalMember member, Lessor lessor, Barrier barrier) {
+            long lease,
+            boolean withKeys,
+            LocalMember member,
+            Lessor lessor,
+            BarrierCallback barrier) {
         if (withKeys || !lessor.isPrimary() || isInDoubt(lease, member, lessor)) {
             awaitAcknowledged(member, barrier);
         } else {
@@ -39,7 +43,7 @@ final class EarlyCommits {
      * ahead, a read asks them how far. That takes a round trip, whereas the entries that they are
      * allowed to commit may take long to reach them.
      */
-    static void awaitAcknowledged(LocalMember member, Barrier barrier) {
+    static void awaitAcknowledged(LocalMember member, BarrierCallback barrier) {
         long visible = member.visibleIndex();
         if (visible > member.committedIndex()) {
             member.readBarrier(barrier);
@@ -64,7 +68,7 @@ final class EarlyCommits {
         member.awaitApplied(
                 visible,
                 WAIT_NANOS,
-                Barrier.of(() -> done.complete(null), _ -> done.complete(null)));
+                BarrierCallback.of(() -> done.complete(null), _ -> done.complete(null)));
         return done;
     }
 }

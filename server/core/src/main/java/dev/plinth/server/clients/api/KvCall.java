@@ -10,14 +10,14 @@ import dev.plinth.server.clients.activity.KeptRequest;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.encoding.FastPathWrite;
 import dev.plinth.server.clients.encoding.PlainEncoding;
-import dev.plinth.server.clients.encoding.QuotaSpelling;
+import dev.plinth.server.clients.encoding.QuotaNormalizer;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Flow;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.rpc.Call;
-import dev.plinth.server.state.apply.Checkpoint;
+import dev.plinth.server.state.apply.CancellationCheck;
 import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.state.apply.RequestValidator;
 import dev.plinth.server.state.auth.Caller;
@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>One thread at a time works on it.
  */
-final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoint {
+final class KvCall extends UnaryCall implements Proposal, KeptRequest, CancellationCheck {
     enum Kind {
         RANGE(0, RequestDecoder.of(KVGrpc.getRangeMethod())),
         PUT(InternalRaftRequest.PUT_FIELD_NUMBER, RequestDecoder.of(KVGrpc.getPutMethod())),
@@ -193,7 +193,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Checkpoin
         if (isRead) {
             return;
         }
-        Message corrected = QuotaSpelling.corrected(decoded);
+        Message corrected = QuotaNormalizer.corrected(decoded);
         if (corrected != null) {
             replaceWith(corrected);
         } else if (!PlainEncoding.isUsedBy(decoded, length)) {

@@ -7,7 +7,7 @@ import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.Lessor.Renewal;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.MvccRefusals;
 import dev.plinth.server.state.auth.Caller;
@@ -59,12 +59,13 @@ final class LeaseRenewal {
 
     void renew(long id, Result result) {
         member.ensureLeadership(
-                new Barrier() {
+                new BarrierCallback() {
                     @Override
                     public void passed() {
                         if (EarlyCommits.isInDoubt(id, member, lessor)) {
                             EarlyCommits.awaitAcknowledged(
-                                    member, Barrier.of(() -> attempt(id, result), result::failed));
+                                    member,
+                                    BarrierCallback.of(() -> attempt(id, result), result::failed));
                         } else {
                             attempt(id, result);
                         }

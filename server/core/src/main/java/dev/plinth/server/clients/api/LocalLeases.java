@@ -4,7 +4,7 @@ import dev.plinth.mvcc.lease.LeaseTimeToLive;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.result.RefusedException;
@@ -112,7 +112,7 @@ public final class LocalLeases implements LeaseCalls {
                 withKeys,
                 member,
                 lessor,
-                Barrier.of(
+                BarrierCallback.of(
                         withKeys ? () -> onPool(find, result) : find,
                         result::completeExceptionally));
         return result;

@@ -6,7 +6,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.state.apply.Checkpoint;
+import dev.plinth.server.state.apply.CancellationCheck;
 import dev.plinth.server.state.apply.TxnExecutor;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
@@ -75,7 +75,8 @@ final class OldMemberCheck {
         return false;
     }
 
-    void check(TxnRequest request, Caller caller, Checkpoint checkpoint) throws RefusedException {
+    void check(TxnRequest request, Caller caller, CancellationCheck checkpoint)
+            throws RefusedException {
         rights.check(request, caller);
         try (ReadView view = store.read()) {
             executor.check(request, view, checkpoint);

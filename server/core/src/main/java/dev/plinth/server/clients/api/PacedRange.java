@@ -13,7 +13,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.UnreadResponses;
 import dev.plinth.server.clients.context.ServiceContext;
-import dev.plinth.server.clients.encoding.Pace;
+import dev.plinth.server.clients.encoding.ResponsePacer;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.server.state.apply.RangeBody;
 import dev.plinth.server.state.apply.RangeQueries;
@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  * in several parts. A response that is not in key order also keeps its keys, and reads one pair at
  * a time.
  */
-public final class PacedRange implements Pace.Body {
+public final class PacedRange implements ResponsePacer.Body {
     /** Shorter responses are built in memory, except for the gateway. */
     private static final int BODY_BYTES_MIN = 1 << 20;
 
@@ -84,7 +84,7 @@ public final class PacedRange implements Pace.Body {
     private final Found found;
     private final int size;
     private final int pairs;
-    private final Pace pace;
+    private final ResponsePacer pace;
     private final Semaphore turns;
     private final MemoryBudget memory;
 
@@ -96,7 +96,7 @@ public final class PacedRange implements Pace.Body {
             RangeRequest request,
             HeldRevision held,
             Found found,
-            Pace pace) {
+            ResponsePacer pace) {
         this.held = held;
         this.turns = context.threads().listTurns();
         this.memory = context.memory();
@@ -153,7 +153,7 @@ public final class PacedRange implements Pace.Body {
      * The call may have ended already, and its charge with it. So this charges the memory again.
      */
     @Override
-    public void writeTo(CodedOutputStream out, Pace receiver) throws IOException {
+    public void writeTo(CodedOutputStream out, ResponsePacer receiver) throws IOException {
         int bytes = pieceBytes();
         memory.chargeBacklog(Use.READS, bytes);
         try {
@@ -171,7 +171,7 @@ public final class PacedRange implements Pace.Body {
     private void write(
             CodedOutputStream out,
             @Nullable WritableByteChannel direct,
-            Pace receiver,
+            ResponsePacer receiver,
             int bytesMax)
             throws IOException {
         try (held) {
@@ -182,7 +182,7 @@ public final class PacedRange implements Pace.Body {
     private void writePieces(
             CodedOutputStream out,
             @Nullable WritableByteChannel direct,
-            Pace receiver,
+            ResponsePacer receiver,
             int bytesMax)
             throws IOException {
         long revision = held.revision();
@@ -242,7 +242,7 @@ public final class PacedRange implements Pace.Body {
     }
 
     /** Waits for the receiver first, so that a slow one does not block a turn. */
-    private Runnable awaitTurn(Pace receiver, int bytes) throws IOException {
+    private Runnable awaitTurn(ResponsePacer receiver, int bytes) throws IOException {
         try {
             if (!receiver.awaitRoom()) {
                 throw new IOException("the receiver has disconnected");

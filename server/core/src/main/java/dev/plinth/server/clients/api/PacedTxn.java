@@ -12,7 +12,7 @@ import dev.plinth.mvcc.HeldRevision;
 import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.context.ServiceContext;
-import dev.plinth.server.clients.encoding.Pace;
+import dev.plinth.server.clients.encoding.ResponsePacer;
 import dev.plinth.server.state.apply.RangeBody;
 import dev.plinth.server.state.apply.RangeQueries;
 import dev.plinth.server.state.apply.RangeSize;
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * decides the branch and finds all errors. The pairs are read while they are sent, one {@link
  * PacedRange} after another. Ranges that are not in key order stay in the outline as they are.
  */
-final class PacedTxn implements Pace.Body {
+final class PacedTxn implements ResponsePacer.Body {
     /**
      * The response to one range.
      *
@@ -169,7 +169,7 @@ final class PacedTxn implements Pace.Body {
     }
 
     @Override
-    public void writeTo(CodedOutputStream out, Pace receiver) throws IOException {
+    public void writeTo(CodedOutputStream out, ResponsePacer receiver) throws IOException {
         write(out, pairs -> pairs.writeTo(out, receiver));
     }
 

@@ -20,7 +20,7 @@ import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.fair.CallScheduler;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.key.KeyBytes;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.RangeBody;
 import dev.plinth.server.state.apply.RangeQueries;
@@ -285,7 +285,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         CountDownLatch over = new CountDownLatch(1);
         AtomicReference<RefusedException> refusal = new AtomicReference<>();
         member.readBarrier(
-                new Barrier() {
+                new BarrierCallback() {
                     @Override
                     public void passed() {
                         over.countDown();

@@ -10,7 +10,7 @@ import dev.plinth.mvcc.RangeQuery.SortTarget;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.error.MvccException;
-import dev.plinth.server.state.apply.Checkpoint;
+import dev.plinth.server.state.apply.CancellationCheck;
 import dev.plinth.server.state.apply.RangeQueries;
 import dev.plinth.server.state.apply.RangeSize;
 import java.util.List;
@@ -103,13 +103,13 @@ final class ResponseSizes {
     }
 
     /** Memory for the pairs of a transaction that only reads, whichever branch it takes. */
-    static long readBytes(TxnRequest request, ReadView view, Checkpoint checkpoint) {
+    static long readBytes(TxnRequest request, ReadView view, CancellationCheck checkpoint) {
         return Math.max(
                 readBytes(request.getSuccessList(), view, checkpoint),
                 readBytes(request.getFailureList(), view, checkpoint));
     }
 
-    private static long readBytes(List<RequestOp> ranges, ReadView view, Checkpoint checkpoint) {
+    private static long readBytes(List<RequestOp> ranges, ReadView view, CancellationCheck checkpoint) {
         long bytes = 0;
         for (RequestOp op : ranges) {
             checkpoint.pass();
@@ -119,7 +119,7 @@ final class ResponseSizes {
     }
 
     /** The same for the pairs that any other transaction returns or copies. */
-    long responseBytes(TxnRequest request, ReadView view, Checkpoint checkpoint) {
+    long responseBytes(TxnRequest request, ReadView view, CancellationCheck checkpoint) {
         List<RequestOp> success = request.getSuccessList();
         List<RequestOp> failure = request.getFailureList();
         return Math.max(
@@ -131,7 +131,7 @@ final class ResponseSizes {
             List<RequestOp> branch,
             @Nullable BranchPuts puts,
             ReadView view,
-            Checkpoint checkpoint) {
+            CancellationCheck checkpoint) {
         long bytes = 0;
         for (RequestOp op : branch) {
             checkpoint.pass();

@@ -4,7 +4,7 @@ import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
@@ -136,7 +136,7 @@ public final class Callers {
      * The member keeps this until the timeout. So it lets go of a call that ends, whose request is
      * no longer charged: anybody could fill the heap with those and a made-up token.
      */
-    private final class TokenWait implements Barrier {
+    private final class TokenWait implements BarrierCallback {
         private final AtomicReference<@Nullable Waiter> waiter;
 
         TokenWait(Waiter first) {

@@ -1,9 +1,9 @@
 package dev.plinth.server.clients.call;
 
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.encoding.Pace;
+import dev.plinth.server.clients.encoding.Backpressure;
 import dev.plinth.server.clients.encoding.RequestDecoder;
-import dev.plinth.server.clients.encoding.Room;
+import dev.plinth.server.clients.encoding.ResponsePacer;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.walio.io.Check;
 import io.grpc.Status;
@@ -13,7 +13,7 @@ import java.util.concurrent.atomic.AtomicReferenceFieldUpdater;
 import org.jspecify.annotations.Nullable;
 
 /** Receives the only request of a call, and then starts its method. */
-public abstract class SingleRequest extends Receiver implements Pace {
+public abstract class SingleRequest extends Receiver implements ResponsePacer {
     /**
      * The limit of streams no longer counts cancelled calls. So while the threads are busy, a
      * client could fill the heap by starting and cancelling them. If those of a connection take
@@ -51,7 +51,7 @@ public abstract class SingleRequest extends Receiver implements Pace {
     private volatile Runnable onEnd = Mark.NO_TASK;
 
     /** Only a call that waits for its receiver has one. */
-    private volatile @Nullable Room room;
+    private volatile @Nullable Backpressure room;
 
     /**
      * @param executor runs the method; null for the call's event loop
@@ -162,9 +162,9 @@ public abstract class SingleRequest extends Receiver implements Pace {
     /** Waits until the receiver has accepted most of what was sent. For the thread that sends. */
     @Override
     public final boolean awaitRoom() throws InterruptedException {
-        Room own = room;
+        Backpressure own = room;
         if (own == null) {
-            own = new Room(call::isReady, () -> call.isCancelled() || hasEnded());
+            own = new Backpressure(call::isReady, () -> call.isCancelled() || hasEnded());
             room = own;
         }
         return own.awaitRoom();
@@ -172,7 +172,7 @@ public abstract class SingleRequest extends Receiver implements Pace {
 
     @Override
     public final void ready() {
-        Room own = room;
+        Backpressure own = room;
         if (own != null) {
             own.signal();
         }

@@ -11,7 +11,7 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.apply.RequestText;
-import dev.plinth.server.timeline.CallRecord;
+import dev.plinth.server.timeline.SlowCallRecorder;
 import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
 import io.grpc.Status;
@@ -71,7 +71,7 @@ public final class SlowCalls {
     private final Allowance traces = new Allowance(LINES_PER_SECOND_MAX, LINES_IN_A_ROW_MAX);
     private final Allowance warnings;
     private final Allowance heldBack = new Allowance(HELD_BACK_PER_SECOND_MAX, 1);
-    private volatile @Nullable CallRecord record;
+    private volatile @Nullable SlowCallRecorder record;
 
     /** Whether a slow call that ends at a given time may be logged at all. */
     private volatile LongPredicate isWithinShare = _ -> true;
@@ -125,7 +125,7 @@ public final class SlowCalls {
     }
 
     /** Passes reads and writes on to a record, which adds the field {@code breakdown} to lines. */
-    public void recordWith(CallRecord newRecord) {
+    public void recordWith(SlowCallRecorder newRecord) {
         record = newRecord;
     }
 
@@ -155,7 +155,7 @@ public final class SlowCalls {
         long now = clock.monotonicNanos();
         long nanos = now - startNanos;
         seconds.ended(call.method(), request, status, nanos);
-        CallRecord causes = record;
+        SlowCallRecorder causes = record;
         if (causes != null && readableNanos != 0) {
             causes.ended(startNanos, readableNanos, foundNanos, now, status.isOk());
         }

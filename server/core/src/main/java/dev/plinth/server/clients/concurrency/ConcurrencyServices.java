@@ -36,12 +36,12 @@ public record ConcurrencyServices(
         Log log) {
     /** Computes the response. May block as long as necessary. */
     private interface Unary<Q, R> {
-        R run(Q request, Contenders contenders) throws StatusException, InterruptedException;
+        R run(Q request, ContenderStore contenders) throws StatusException, InterruptedException;
     }
 
     /** The work of a call, from its request to its last response. */
     private interface Body<Q> {
-        void run(Q request, Contenders contenders, SingleRequest receiver)
+        void run(Q request, ContenderStore contenders, SingleRequest receiver)
                 throws StatusException, InterruptedException;
     }
 
@@ -77,7 +77,7 @@ public record ConcurrencyServices(
     }
 
     private <Q> void run(Body<Q> body, Q request, SingleRequest receiver) {
-        Contenders contenders = new Contenders(new OwnCalls(own, receiver, tenant));
+        ContenderStore contenders = new ContenderStore(new OwnCalls(own, receiver, tenant));
         try {
             body.run(request, contenders, receiver);
         } catch (StatusException | StatusRuntimeException e) {

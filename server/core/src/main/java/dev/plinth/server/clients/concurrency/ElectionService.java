@@ -27,11 +27,12 @@ import io.grpc.StatusRuntimeException;
 final class ElectionService {
     private ElectionService() {}
 
-    static CampaignResponse campaign(CampaignRequest request, Contenders candidates)
+    static CampaignResponse campaign(CampaignRequest request, ContenderStore candidates)
             throws StatusException, InterruptedException {
         long lease = candidates.session(request.getLease());
         ContenderQueue<StatusException> queue = candidates.queue(request.getName());
-        Contenders.Entered entered = candidates.enter(request.getName(), lease, request.getValue());
+        ContenderStore.Entered entered =
+                candidates.enter(request.getName(), lease, request.getValue());
         Place place = entered.place();
         if (entered.hasOtherValue()) {
             try {
@@ -52,15 +53,15 @@ final class ElectionService {
     }
 
     private static void awaitOffice(
-            Contenders candidates,
+            ContenderStore candidates,
             ContenderQueue<StatusException> queue,
-            Contenders.Entered entered)
+            ContenderStore.Entered entered)
             throws StatusException, InterruptedException {
         Place place = entered.place();
         try {
             if (queue.awaitTurn(place) == null) {
                 // Its lease has ended meanwhile, and someone else may lead.
-                throw Contenders.unknown("election: session is expired");
+                throw ContenderStore.unknown("election: session is expired");
             }
         } catch (StatusException | StatusRuntimeException | InterruptedException e) {
             // A refused campaign must not win later. An older key may be that of a leader.
@@ -72,7 +73,7 @@ final class ElectionService {
         }
     }
 
-    static ProclaimResponse proclaim(ProclaimRequest request, Contenders candidates)
+    static ProclaimResponse proclaim(ProclaimRequest request, ContenderStore candidates)
             throws StatusException {
         LeaderKey leader = request.getLeader();
         Place place = place(request.hasLeader(), leader);
@@ -84,19 +85,19 @@ final class ElectionService {
 
     private static ResponseHeader leading(TxnResponse proclaimed) throws StatusException {
         if (!proclaimed.getSucceeded()) {
-            throw Contenders.unknown("election: not leader");
+            throw ContenderStore.unknown("election: not leader");
         }
         return proclaimed.getHeader();
     }
 
     private static Place place(boolean hasLeader, LeaderKey leader) throws StatusException {
         if (!hasLeader) {
-            throw Contenders.unknown("\"leader\" field must be provided");
+            throw ContenderStore.unknown("\"leader\" field must be provided");
         }
         return new Place(leader.getKey(), leader.getRev());
     }
 
-    static ResignResponse resign(ResignRequest request, Contenders candidates)
+    static ResignResponse resign(ResignRequest request, ContenderStore candidates)
             throws StatusException {
         LeaderKey leader = request.getLeader();
         Place place = place(request.hasLeader(), leader);
@@ -106,11 +107,11 @@ final class ElectionService {
         return ResignResponse.newBuilder().setHeader(response.getHeader()).build();
     }
 
-    static LeaderResponse leader(LeaderRequest request, Contenders candidates)
+    static LeaderResponse leader(LeaderRequest request, ContenderStore candidates)
             throws StatusException {
         RangeResponse oldest = candidates.leader(request.getName());
         if (oldest.getKvsCount() == 0) {
-            throw Contenders.unknown("election: no leader");
+            throw ContenderStore.unknown("election: no leader");
         }
         candidates.keeps(oldest);
         return response(oldest);
@@ -124,7 +125,7 @@ final class ElectionService {
     }
 
     /** Sends the leaders as fast as the receiver accepts them, until something fails. */
-    static void observe(LeaderRequest request, Contenders candidates, SingleRequest receiver)
+    static void observe(LeaderRequest request, ContenderStore candidates, SingleRequest receiver)
             throws StatusException, InterruptedException {
         candidates.observe(
                 request.getName(),

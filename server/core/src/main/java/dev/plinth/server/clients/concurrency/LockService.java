@@ -18,17 +18,17 @@ import io.grpc.StatusRuntimeException;
 final class LockService {
     private LockService() {}
 
-    static UnlockResponse unlock(UnlockRequest request, Contenders contenders)
+    static UnlockResponse unlock(UnlockRequest request, ContenderStore contenders)
             throws StatusException {
         return UnlockResponse.newBuilder()
                 .setHeader(contenders.delete(request.getKey()).getHeader())
                 .build();
     }
 
-    static LockResponse lock(LockRequest request, Contenders contenders)
+    static LockResponse lock(LockRequest request, ContenderStore contenders)
             throws StatusException, InterruptedException {
         long lease = contenders.session(request.getLease());
-        Contenders.Entered entry = contenders.enter(request.getName(), lease, ByteString.EMPTY);
+        ContenderStore.Entered entry = contenders.enter(request.getName(), lease, ByteString.EMPTY);
         ByteString key = entry.place().key();
         LockResponse.Builder response = LockResponse.newBuilder().setKey(key);
         if (entry.isNew() && contenders.isCallerGone()) {
@@ -48,7 +48,7 @@ final class LockService {
             throw e;
         }
         if (turn == null) {
-            throw Contenders.unknown("mutex: session is expired");
+            throw ContenderStore.unknown("mutex: session is expired");
         }
         return response.setHeader(turn.getHeader()).build();
     }

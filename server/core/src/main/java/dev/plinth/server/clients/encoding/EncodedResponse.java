@@ -116,13 +116,13 @@ public final class EncodedResponse implements EncodableMessage {
     }
 
     /** Writes a possibly long message as fast as the receiver accepts it. */
-    public void writeTo(OutputStream stream, Pace pace) throws IOException {
+    public void writeTo(OutputStream stream, ResponsePacer pace) throws IOException {
         writeTo(CodedOutputStream.newInstance(stream, PACED_BUFFER_BYTES), pace);
     }
 
-    private void writeTo(CodedOutputStream out, Pace pace) throws IOException {
+    private void writeTo(CodedOutputStream out, ResponsePacer pace) throws IOException {
         writeHeader(out);
-        if (body instanceof Pace.Body paced) {
+        if (body instanceof ResponsePacer.Body paced) {
             paced.writeTo(out, pace);
         } else {
             body.writeTo(out);
@@ -132,12 +132,12 @@ public final class EncodedResponse implements EncodableMessage {
 
     /** Whether the body is read from the store while it is being written. */
     public boolean isPaced() {
-        return body instanceof Pace.Body;
+        return body instanceof ResponsePacer.Body;
     }
 
     @Override
     public void release() {
-        if (body instanceof Pace.Body paced) {
+        if (body instanceof ResponsePacer.Body paced) {
             paced.close();
         }
     }

@@ -10,7 +10,7 @@ import dev.plinth.server.observability.Counter;
 import dev.plinth.server.observability.Labeled;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.observability.SafeText;
-import dev.plinth.server.state.apply.OthersWrites;
+import dev.plinth.server.state.apply.RemoteWriteCounter;
 import dev.plinth.walio.io.Clock;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -99,7 +99,7 @@ public final class Fairness {
 
     /** Gives a keyspace its share, until that is closed. */
     public CallScheduler open(String name, MemberState state, Measurements measurements) {
-        OthersWrites others = measurements.recorder().othersWrites();
+        RemoteWriteCounter others = measurements.recorder().othersWrites();
         others.countBeside(state.member().nextRequestId());
         return new FairCallScheduler(
                 this,

@@ -1,7 +1,7 @@
 package dev.plinth.server.clients.gateway;
 
-import dev.plinth.server.clients.encoding.Pace;
-import dev.plinth.server.clients.encoding.Room;
+import dev.plinth.server.clients.encoding.Backpressure;
+import dev.plinth.server.clients.encoding.ResponsePacer;
 import dev.plinth.server.clients.http.HttpResponder;
 import java.util.concurrent.Executor;
 
@@ -9,14 +9,14 @@ import java.util.concurrent.Executor;
  * Lets a thread that writes a long response wait until the connection has accepted most of the
  * data. Only one thread may wait at a time. Everything else runs on the connection's event loop.
  */
-final class ConnectionRoom implements Pace {
+final class ConnectionRoom implements ResponsePacer {
     private final HttpResponder response;
     private final Executor loop;
 
     private boolean isAwaited;
     private volatile boolean isReady;
     private volatile boolean isOver;
-    private final Room room = new Room(() -> isReady, () -> isOver);
+    private final Backpressure room = new Backpressure(() -> isReady, () -> isOver);
 
     ConnectionRoom(HttpResponder response, Executor loop) {
         this.response = response;

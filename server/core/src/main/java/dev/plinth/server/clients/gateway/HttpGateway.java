@@ -18,7 +18,7 @@ import dev.plinth.server.clients.json.JsonResponses;
 import dev.plinth.server.clients.json.JsonShape;
 import dev.plinth.server.clients.json.JsonSyntaxException;
 import dev.plinth.server.clients.local.LocalServices;
-import dev.plinth.server.clients.status.Site;
+import dev.plinth.server.clients.status.HttpPages;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.rpc.Headers;
@@ -69,7 +69,7 @@ public final class HttpGateway implements DispatchedHttp {
     private final HttpOptions options;
     private final BooleanSupplier isAuthEnabled;
     private final Dialect dialect;
-    private final List<Site> sites;
+    private final List<HttpPages> sites;
     private final JsonShape.Shapes shapes = new JsonShape.Shapes();
     private final EventLoopThrottle turns = newTurns();
     private final EventLoopThrottle vitalTurns = newTurns();
@@ -87,7 +87,7 @@ public final class HttpGateway implements DispatchedHttp {
             StatusEndpoints endpoints,
             HttpOptions options,
             BooleanSupplier isAuthEnabled,
-            List<Site> sites,
+            List<HttpPages> sites,
             Executor background,
             Executor parsers) {
         this.background = background;
@@ -169,7 +169,7 @@ public final class HttpGateway implements DispatchedHttp {
                     Origin.of(response.client(), identity == null ? "" : identity.commonName());
             return call(request, origin, path, response, loop);
         }
-        for (Site site : sites) {
+        for (HttpPages site : sites) {
             if (site.handle(request.method(), path, response)) {
                 return HttpConnection.IgnoredBody.INSTANCE;
             }

@@ -194,7 +194,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         decoded.accept(message);
         endBodyPause();
         ahead.add(message);
-        aheadWeight += WeighingDecoder.weigh(message);
+        aheadWeight += MeteredRequestDecoder.weigh(message);
         drain(ctx);
     }
 
@@ -220,7 +220,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
                 break;
             }
             Object message = ahead.remove();
-            aheadWeight -= WeighingDecoder.weigh(message);
+            aheadWeight -= MeteredRequestDecoder.weigh(message);
             handle(ctx, message);
         }
         draining = false;

@@ -4,7 +4,7 @@ import dev.plinth.server.clients.listener.ConnectionLimit;
 import dev.plinth.server.clients.listener.Destination;
 import dev.plinth.server.clients.listener.PlainHttp;
 import dev.plinth.server.clients.listener.Router;
-import dev.plinth.server.clients.listener.Routing;
+import dev.plinth.server.clients.listener.RoutingHandler;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.sockets.ListeningSocket;
 import dev.plinth.server.tls.ServerTls;
@@ -74,7 +74,7 @@ public final class HttpListener implements AutoCloseable {
         HttpListener listener = new HttpListener(socket.channel());
         socket.accept(connection -> {
             listener.accepted.add(connection);
-            Routing.begin(
+            RoutingHandler.begin(
                     connection, tls, router, chosen -> serve(connection.pipeline(), chosen.http()));
         });
         return listener;

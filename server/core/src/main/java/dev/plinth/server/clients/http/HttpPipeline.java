@@ -27,8 +27,8 @@ final class HttpPipeline {
         pipeline.channel().config().setAutoRead(false);
         pipeline.channel().config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
         HeaderDeadline deadline = new HeaderDeadline(HEADERS_SECONDS);
-        WeighingDecoder decoder =
-                new WeighingDecoder(
+        MeteredRequestDecoder decoder =
+                new MeteredRequestDecoder(
                         new HttpDecoderConfig()
                                 .setMaxInitialLineLength(REQUEST_LINE_MAX)
                                 .setMaxHeaderSize(HEADERS_MAX)

@@ -32,7 +32,7 @@ public final class JsonMapping {
     public static Message parse(byte[] document, Message prototype, BooleanSupplier isLenient)
             throws JsonSyntaxException {
         boolean isOwn = prototype instanceof StringValue;
-        Message usual = isOwn ? null : UsualRequestReader.read(document, prototype);
+        Message usual = isOwn ? null : FastRequestReader.read(document, prototype);
         if (usual != null) {
             return usual;
         }

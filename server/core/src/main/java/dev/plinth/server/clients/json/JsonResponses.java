@@ -3,7 +3,7 @@ package dev.plinth.server.clients.json;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.StringValue;
 import dev.plinth.server.clients.encoding.EncodedResponse;
-import dev.plinth.server.clients.encoding.Pace;
+import dev.plinth.server.clients.encoding.ResponsePacer;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;
@@ -59,7 +59,8 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
     }
 
     /** Writes a response from memory, part by part. */
-    public void write(byte[] encoded, Pace pace, Consumer<byte[]> pieces) throws IOException {
+    public void write(byte[] encoded, ResponsePacer pace, Consumer<byte[]> pieces)
+            throws IOException {
         if (isDocument()) {
             pieces.accept(whole(encoded));
             return;
@@ -75,7 +76,7 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
                 });
     }
 
-    private static void awaitRoom(Pace pace) throws IOException {
+    private static void awaitRoom(ResponsePacer pace) throws IOException {
         try {
             if (!pace.awaitRoom()) {
                 throw new IOException("the receiver has disconnected");
@@ -87,7 +88,7 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
     }
 
     /** Writes a response part by part, while it is being read from the store. */
-    public void write(EncodedResponse response, Pace pace, Consumer<byte[]> pieces)
+    public void write(EncodedResponse response, ResponsePacer pace, Consumer<byte[]> pieces)
             throws IOException {
         write(response.size(), pieces, json -> response.writeTo(json, pace));
     }

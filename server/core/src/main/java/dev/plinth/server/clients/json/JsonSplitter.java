@@ -121,7 +121,7 @@ public final class JsonSplitter {
     /** Returns how many bytes it has taken. */
     private int feedSome(byte[] part, int from, int end) throws JsonSyntaxException {
         int room = state == State.STRING ? documentBytesMax - document.size() : 0;
-        int at = PlainText.end(part, from, from + Math.min(end - from, room));
+        int at = JsonStringScanner.end(part, from, from + Math.min(end - from, room));
         if (at == from) {
             feed(part[from]);
             return 1;

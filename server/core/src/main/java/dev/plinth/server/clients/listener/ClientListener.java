@@ -119,7 +119,7 @@ public final class ClientListener implements AutoCloseable {
                     if (tls != null) {
                         connection.pipeline().addLast(new HandshakeThrottle(turns));
                     }
-                    Routing.begin(
+                    RoutingHandler.begin(
                             connection,
                             tls,
                             router,

@@ -2,7 +2,7 @@ package dev.plinth.server.clients.serving;
 
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.status.DebugEndpoints;
-import dev.plinth.server.clients.status.Site;
+import dev.plinth.server.clients.status.HttpPages;
 import dev.plinth.server.clients.status.WebConsole;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.config.TracingConfig;
@@ -29,7 +29,7 @@ public final class SharedServices implements AutoCloseable {
     private volatile LongSupplier droppedSpans = () -> 0;
     private @Nullable AutoCloseable tracing;
     private @Nullable Function<MethodDescriptor<?, ?>, Meter> spans;
-    private @Nullable Site console;
+    private @Nullable HttpPages console;
 
     public SharedServices(ServerConfig config, Log log) {
         this.config = config;
@@ -45,7 +45,7 @@ public final class SharedServices implements AutoCloseable {
                         "plinth_tracing_dropped_spans_total",
                         "Spans that tracing has dropped, because the collector was slow or unreachable.",
                         () -> droppedSpans.getAsLong());
-        Site debug =
+        HttpPages debug =
                 new DebugEndpoints(
                         context.state().member(),
                         config.clients().hasProfiles(),
@@ -59,9 +59,9 @@ public final class SharedServices implements AutoCloseable {
         return build(store, List.of());
     }
 
-    private StoreServices build(StoreServices.Store store, List<Site> ownSites)
+    private StoreServices build(StoreServices.Store store, List<HttpPages> ownSites)
             throws StartException {
-        List<Site> sites = new ArrayList<>(ownSites);
+        List<HttpPages> sites = new ArrayList<>(ownSites);
         if (config.clients().hasConsole()) {
             sites.add(console());
         }
@@ -69,7 +69,7 @@ public final class SharedServices implements AutoCloseable {
                 store, config, spans(store.context().measurements().clock()), sites);
     }
 
-    private synchronized Site console() throws StartException {
+    private synchronized HttpPages console() throws StartException {
         if (console == null) {
             try {
                 console = new WebConsole();

@@ -12,7 +12,7 @@ import dev.plinth.server.clients.gateway.HttpOptions;
 import dev.plinth.server.clients.listener.Destination;
 import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.clients.status.DiskWatchdog;
-import dev.plinth.server.clients.status.Site;
+import dev.plinth.server.clients.status.HttpPages;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.config.ClientPortConfig;
 import dev.plinth.server.config.FeatureGates.Gate;
@@ -64,7 +64,7 @@ public final class StoreServices {
             Store store,
             ServerConfig config,
             Function<MethodDescriptor<?, ?>, Meter> spans,
-            List<Site> sites) {
+            List<HttpPages> sites) {
         context = store.context();
         Measurements measured = context.measurements();
         ClientPortConfig clients = config.clients();

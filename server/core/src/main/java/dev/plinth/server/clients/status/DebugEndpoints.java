@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Any thread may call this. Slow requests run on the executor.
  */
-public final class DebugEndpoints implements Site {
+public final class DebugEndpoints implements HttpPages {
     private static final long RECORDED_BYTES_MAX = 64L << 20;
     private static final String JSON = "application/json; charset=utf-8";
     private static final String INDEX =

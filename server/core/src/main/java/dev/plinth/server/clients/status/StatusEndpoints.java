@@ -18,10 +18,10 @@ import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.config.Build;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.observability.TextForm;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.text.JsonStrings;
@@ -269,7 +269,7 @@ public final class StatusEndpoints {
             return;
         }
         member.readBarrier(
-                Barrier.of(
+                BarrierCallback.of(
                         () -> result.accept(read()),
                         reason -> result.accept(ErrorMapping.text(reason))));
     }
@@ -304,7 +304,8 @@ public final class StatusEndpoints {
     private void metrics(
             Map<String, List<String>> parameters, HttpHeaders headers, HttpResponder response) {
         health.scraped();
-        TextForm form = TextForm.asked(parameters.getOrDefault("format", List.of()));
+        ExpositionFormat form =
+                ExpositionFormat.asked(parameters.getOrDefault("format", List.of()));
         byte[] text = JsonMapping.utf8(metricsFilter.apply(form.write(metrics)));
         boolean isCompressed = GzipBody.isAccepted(headers);
         if (isCompressed) {

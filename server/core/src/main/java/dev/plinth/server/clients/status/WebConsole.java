@@ -15,7 +15,7 @@ import java.util.Map;
  * the logged-in user. So it can do nothing that this user may not do, and it sends no requests that
  * change anything. Its headers tell the browser to load nothing from other sites.
  */
-public final class WebConsole implements Site {
+public final class WebConsole implements HttpPages {
     private record Asset(String type, byte[] content) {}
 
     private static final String POLICY =

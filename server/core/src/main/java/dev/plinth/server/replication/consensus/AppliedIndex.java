@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.consensus;
 
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -17,7 +17,8 @@ import java.util.PriorityQueue;
  * a lock.
  */
 final class AppliedIndex {
-    private record Waiting(long index, long deadlineNanos, EtcdError onLate, Barrier barrier) {}
+    private record Waiting(
+            long index, long deadlineNanos, EtcdError onLate, BarrierCallback barrier) {}
 
     private final PriorityQueue<Waiting> waiting =
             new PriorityQueue<>(Comparator.comparingLong(Waiting::index));
@@ -42,7 +43,7 @@ final class AppliedIndex {
         if (waitingCount == 0) {
             return;
         }
-        List<Barrier> passing = new ArrayList<>();
+        List<BarrierCallback> passing = new ArrayList<>();
         synchronized (waiting) {
             for (Waiting first = waiting.peek();
                     first != null && first.index() <= index;
@@ -51,11 +52,11 @@ final class AppliedIndex {
             }
             waitingCount = waiting.size();
         }
-        passing.forEach(Barrier::passed);
+        passing.forEach(BarrierCallback::passed);
     }
 
     /** Calls the barrier once the index is reached, which may be immediately. */
-    void await(long index, long deadlineNanos, EtcdError onLate, Barrier barrier) {
+    void await(long index, long deadlineNanos, EtcdError onLate, BarrierCallback barrier) {
         if (applied >= index) {
             barrier.passed();
             return;

@@ -22,13 +22,13 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.memory.Allowance;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.RaftLoggerAdapter;
-import dev.plinth.server.replication.leadership.EndedLeader;
+import dev.plinth.server.replication.leadership.FastFailover;
 import dev.plinth.server.replication.leadership.LateHeartbeats;
 import dev.plinth.server.replication.member.RequestIds;
-import dev.plinth.server.replication.proposals.Backlog;
+import dev.plinth.server.replication.proposals.ApplyBacklog;
 import dev.plinth.server.replication.proposals.ForwardedProposals;
-import dev.plinth.server.replication.proposals.HeldResponses;
 import dev.plinth.server.replication.proposals.ProposalQueue;
+import dev.plinth.server.replication.proposals.ResponseBatcher;
 import dev.plinth.server.replication.proposals.WaitRegistry;
 import dev.plinth.server.replication.reads.ReadIndexer;
 import dev.plinth.server.state.apply.Waiters;
@@ -73,7 +73,7 @@ public final class Consensus implements AutoCloseable {
             boolean drivesWorkers,
             Allowance waiting,
             Allowance backlog,
-            SnapshotKeeper.Settings snapshots) {}
+            LogTruncator.Settings snapshots) {}
 
     /**
      * The content of the log at start.
@@ -99,7 +99,7 @@ public final class Consensus implements AutoCloseable {
             Membership membership,
             Backend backend,
             EntryLog log,
-            SnapshotKeeper.SnapshotFiles snapshotFiles,
+            LogTruncator.SnapshotFiles snapshotFiles,
             SnapshotInstaller installer,
             Supplier<@Nullable StorageVersion> storageVersion) {}
 
@@ -150,7 +150,7 @@ public final class Consensus implements AutoCloseable {
     private final AppliedIndex applied = new AppliedIndex();
     private final Timeline timeline = new Timeline();
     private final WaitRegistry waiters = new WaitRegistry();
-    private final HeldResponses responses = new HeldResponses(waiters);
+    private final ResponseBatcher responses = new ResponseBatcher(waiters);
     private final ReadIndexer reads;
     private final WalWriter wal;
     private final ApplyLoop apply;
@@ -161,11 +161,11 @@ public final class Consensus implements AutoCloseable {
     private final Quiescence quiescence;
     private final PeerInput peers;
     private final RaftLoop raft;
-    private final SnapshotKeeper snapshots;
+    private final LogTruncator snapshots;
     private final MemoryStorage storage;
     private final TieredStorage tiers;
     private final ConsensusMember member;
-    private final Departure departure;
+    private final RemovalShutdown removalShutdown;
     private final boolean isSoleVoter;
     private PeerTransport transport = PeerTransport.NONE;
     private volatile Runnable onActivity = () -> {};
@@ -212,8 +212,8 @@ public final class Consensus implements AutoCloseable {
         ConfState confState = confState(recovered, membership.view());
         isSoleVoter = confState.voters().equals(List.of(localId));
         RequestIds ids = new RequestIds(localId, clock.wallMillis());
-        SnapshotOrder snapshotOrder =
-                new SnapshotOrder(
+        SnapshotSequencer snapshotOrder =
+                new SnapshotSequencer(
                         parts.snapshotFiles(), recovered.snapshotIndex(), recovered.snapshotTerm());
         wal =
                 new WalWriter(
@@ -254,8 +254,8 @@ public final class Consensus implements AutoCloseable {
                         parts.installer(),
                         index -> timeline.applying().mark(index, clock.monotonicNanos()),
                         log);
-        departure = new Departure(inbox, hooks::removedFromCluster);
-        Backlog backlog = new Backlog(node, recovered.entries(), settings.backlog());
+        removalShutdown = new RemovalShutdown(inbox, hooks::removedFromCluster);
+        ApplyBacklog backlog = new ApplyBacklog(node, recovered.entries(), settings.backlog());
         // The two overlap: entries are stored before they are applied.
         settings.backlog().watch(() -> Math.max(backlog.sharedBytes(), storage.bytes()));
         forwarded =
@@ -274,8 +274,8 @@ public final class Consensus implements AutoCloseable {
                         wal,
                         backlog,
                         forwarded,
-                        new EndedLeader(settings.isPreVote(), settings.electionTicks()),
-                        departure,
+                        new FastFailover(settings.isPreVote(), settings.electionTicks()),
+                        removalShutdown,
                         quiescence,
                         clock);
         proposals = new ProposalQueue(waiters, membership::isRemoved, clock, settings.waiting());
@@ -305,7 +305,7 @@ public final class Consensus implements AutoCloseable {
                         applied,
                         raftLog);
         snapshots =
-                new SnapshotKeeper(
+                new LogTruncator(
                         settings.snapshots(),
                         tiers,
                         wal,
@@ -324,7 +324,7 @@ public final class Consensus implements AutoCloseable {
                         new ConsensusMember.Requests(applied, waiters, changes, ids),
                         apply,
                         raft,
-                        departure);
+                        removalShutdown);
         listen(hooks);
     }
 
@@ -365,7 +365,7 @@ public final class Consensus implements AutoCloseable {
                 || reads.hasCallers()
                 || applied.hasWaiters()
                 || changes.hasWaiters()
-                || departure.isUnderWay()
+                || removalShutdown.isUnderWay()
                 || waiters.size() > 0;
     }
 
@@ -461,7 +461,7 @@ public final class Consensus implements AutoCloseable {
                     public void membersChanged(ConfChange change, ClusterView view) {
                         if (change.type() == ConfChangeType.REMOVE_NODE
                                 && change.nodeId() == parts.membership().localId()) {
-                            departure.begin();
+                            removalShutdown.begin();
                         }
                         if (change.type() != ConfChangeType.REMOVE_NODE) {
                             connect(view);
@@ -476,7 +476,7 @@ public final class Consensus implements AutoCloseable {
                     // Updates the connections, unless this member was removed: then it keeps them,
                     // because the others may still need it.
                     private void connect(ClusterView view) {
-                        if (!departure.isBegun()) {
+                        if (!removalShutdown.isBegun()) {
                             transport.setMembers(view);
                         }
                     }
@@ -598,7 +598,7 @@ public final class Consensus implements AutoCloseable {
         if (parts.membership().isRemoved()) {
             // This member was removed earlier, but stopped before the others knew. They may still
             // need its vote.
-            departure.begin();
+            removalShutdown.begin();
         }
         transport.setMembers(view.withoutRemovalOf(self));
         if (isSoleVoter) {

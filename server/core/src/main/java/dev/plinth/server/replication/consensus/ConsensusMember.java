@@ -7,7 +7,7 @@ import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.Status;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.leadership.LeaderWaits;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.replication.member.RequestIds;
@@ -88,7 +88,7 @@ public final class ConsensusMember implements LocalMember {
     private final RequestIds ids;
     private final ApplyLoop apply;
     private final RaftLoop raft;
-    private final Departure departure;
+    private final RemovalShutdown removalShutdown;
     private final LeaderWaits leaderWaits = new LeaderWaits();
     private volatile PeerTransport peers = PeerTransport.NONE;
     private volatile boolean hasStoppedDeferring;
@@ -103,7 +103,7 @@ public final class ConsensusMember implements LocalMember {
             Requests requests,
             ApplyLoop apply,
             RaftLoop raft,
-            Departure departure) {
+            RemovalShutdown removalShutdown) {
         this.identity = identity;
         this.membership = identity.membership();
         this.boxedId = membership.localId();
@@ -114,7 +114,7 @@ public final class ConsensusMember implements LocalMember {
         this.ids = requests.ids();
         this.apply = apply;
         this.raft = raft;
-        this.departure = departure;
+        this.removalShutdown = removalShutdown;
         raft.onStatus(status -> leaderWaits.leaderIs(status.leaderId()));
     }
 
@@ -277,7 +277,7 @@ public final class ConsensusMember implements LocalMember {
      * others' sake, but no longer serves clients.
      */
     private boolean refusesRequests() {
-        return isStopped || departure.isBegun();
+        return isStopped || removalShutdown.isBegun();
     }
 
     @Override
@@ -360,7 +360,7 @@ public final class ConsensusMember implements LocalMember {
     }
 
     @Override
-    public void readBarrier(Barrier barrier) {
+    public void readBarrier(BarrierCallback barrier) {
         if (refusesRequests()) {
             barrier.failed(RefusedException.of(EtcdError.STOPPED));
         } else if (isSoleLeader() || isStalledComplete()) {
@@ -380,7 +380,7 @@ public final class ConsensusMember implements LocalMember {
     }
 
     @Override
-    public void awaitApplied(long index, long timeoutNanos, Barrier barrier) {
+    public void awaitApplied(long index, long timeoutNanos, BarrierCallback barrier) {
         applied.await(
                 index,
                 timeouts.clock().monotonicNanos() + timeoutNanos,
@@ -396,7 +396,7 @@ public final class ConsensusMember implements LocalMember {
     }
 
     @Override
-    public void ensureLeadership(Barrier barrier) {
+    public void ensureLeadership(BarrierCallback barrier) {
         RaftStatus status = raft.status();
         if (isSoleLeader()) {
             barrier.passed();
@@ -415,7 +415,7 @@ public final class ConsensusMember implements LocalMember {
         raft.confirmLeader(
                 term,
                 timeouts.clock().monotonicNanos() - trustNanos,
-                new Barrier() {
+                new BarrierCallback() {
                     @Override
                     public void passed() {
                         RaftStatus now = raft.status();

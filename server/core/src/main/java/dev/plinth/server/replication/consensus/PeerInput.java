@@ -3,8 +3,8 @@ package dev.plinth.server.replication.consensus;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RawNode;
-import dev.plinth.server.replication.leadership.EndedLeader;
-import dev.plinth.server.replication.proposals.Backlog;
+import dev.plinth.server.replication.leadership.FastFailover;
+import dev.plinth.server.replication.proposals.ApplyBacklog;
 import dev.plinth.server.replication.proposals.ForwardedProposals;
 import dev.plinth.server.replication.proposals.ProposalPacer;
 import dev.plinth.walio.io.Clock;
@@ -22,9 +22,9 @@ final class PeerInput implements MessageReceiver {
     private final RaftInbox inbox;
     private final StatusPublisher publisher;
     private final WalWriter wal;
-    private final Backlog backlog;
-    private final EndedLeader endedLeader;
-    private final Departure departure;
+    private final ApplyBacklog backlog;
+    private final FastFailover failover;
+    private final RemovalShutdown removalShutdown;
     private final Quiescence quiescence;
     private final LongPredicate isInContact;
     private final Clock clock;
@@ -36,10 +36,10 @@ final class PeerInput implements MessageReceiver {
             RaftInbox inbox,
             StatusPublisher publisher,
             WalWriter wal,
-            Backlog backlog,
+            ApplyBacklog backlog,
             ForwardedProposals forwarded,
-            EndedLeader endedLeader,
-            Departure departure,
+            FastFailover failover,
+            RemovalShutdown removalShutdown,
             Quiescence quiescence,
             Clock clock) {
         this.inbox = inbox;
@@ -47,8 +47,8 @@ final class PeerInput implements MessageReceiver {
         this.wal = wal;
         this.backlog = backlog;
         this.forwarded = forwarded;
-        this.endedLeader = endedLeader;
-        this.departure = departure;
+        this.failover = failover;
+        this.removalShutdown = removalShutdown;
         this.quiescence = quiescence;
         this.isInContact = quiescence::isInContact;
         this.clock = clock;
@@ -76,9 +76,9 @@ final class PeerInput implements MessageReceiver {
         public void run(RawNode node) {
             for (int i = 0; i < messages.size(); i++) {
                 Message message = messages.get(i);
-                endedLeader.heard(message);
+                failover.heard(message);
                 if (message.type() == MessageType.PROP) {
-                    forwarded.add(message, Backlog.bytesOf(message.entries()), receivedNanos);
+                    forwarded.add(message, ApplyBacklog.bytesOf(message.entries()), receivedNanos);
                 } else if (isAccepted(node, message)) {
                     inbox.step(message);
                 }
@@ -108,7 +108,7 @@ final class PeerInput implements MessageReceiver {
             // Even an empty append needs a response from the log writer. raft repeats appends.
             case APP -> !wal.isBehind() && backlog.admitsAppend(message);
             case PRE_VOTE, VOTE ->
-                    endedLeader.mayConsider(message) && endedLeader.givesWay(node, message);
+                    failover.mayConsider(message) && failover.givesWay(node, message);
             case HEARTBEAT_RESP -> !quiescence.isCall(message);
             default -> true;
         };
@@ -122,13 +122,13 @@ final class PeerInput implements MessageReceiver {
     @Override
     public void ended(long memberId) {
         inbox.hint(node ->
-                endedLeader.ended(
+                failover.ended(
                         node, memberId, publisher.members(), isInContact, quiescence::isCold));
     }
 
     @Override
     public void removed(long peerId) {
-        inbox.hint(_ -> departure.told(!publisher.members().learners().contains(peerId)));
+        inbox.hint(_ -> removalShutdown.told(!publisher.members().learners().contains(peerId)));
     }
 
     @Override
@@ -153,33 +153,33 @@ final class PeerInput implements MessageReceiver {
         });
     }
 
-    /** See {@link EndedLeader#amongMany}. */
+    /** See {@link FastFailover#amongMany}. */
     void amongMany(long groupId) {
-        endedLeader.amongMany(groupId);
+        failover.amongMany(groupId);
     }
 
-    /** See {@link EndedLeader#campaignAtStart}. */
+    /** See {@link FastFailover#campaignAtStart}. */
     void campaignAtStart() {
-        inbox.add(_ -> endedLeader.campaignAtStart());
+        inbox.add(_ -> failover.campaignAtStart());
     }
 
-    /** See {@link EndedLeader#plansCampaign}. Only for the raft loop. */
+    /** See {@link FastFailover#plansCampaign}. Only for the raft loop. */
     boolean plansCampaign() {
-        return endedLeader.plansCampaign();
+        return failover.plansCampaign();
     }
 
     /** Whether the leader was given up before the election timeout. Only for the raft loop. */
     boolean isLeaderLostEarly() {
-        return endedLeader.isEarly();
+        return failover.isEarly();
     }
 
     /** Returns whether this member should campaign now. Only for the raft loop. */
     boolean tick(RawNode node, long nowNanos) {
         deliveries.tick(node, publisher.progress(), nowNanos);
-        departure.tick(nowNanos);
-        endedLeader.forgetIfSilent(node, publisher.members());
+        removalShutdown.tick(nowNanos);
+        failover.forgetIfSilent(node, publisher.members());
         forwarded.tick(nowNanos);
-        endedLeader.planFirstCampaign(node, publisher.members(), isInContact);
-        return endedLeader.tick(node);
+        failover.planFirstCampaign(node, publisher.members(), isInContact);
+        return failover.tick(node);
     }
 }

@@ -14,11 +14,11 @@ import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.RaftWaker;
 import dev.plinth.server.agent.TimerBudget;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.replication.leadership.EndedLeader;
+import dev.plinth.server.replication.leadership.FastFailover;
 import dev.plinth.server.replication.leadership.StalledDiskHandover;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.Proposal;
-import dev.plinth.server.replication.proposals.Backlog;
+import dev.plinth.server.replication.proposals.ApplyBacklog;
 import dev.plinth.server.replication.proposals.PendingRevocations;
 import dev.plinth.server.replication.proposals.ProposalPacer;
 import dev.plinth.server.replication.proposals.ProposalQueue;
@@ -58,7 +58,7 @@ public final class RaftLoop implements Agent {
             RaftInbox inbox,
             PeerInput peers,
             ProposalQueue proposals,
-            Backlog backlog,
+            ApplyBacklog backlog,
             MemberChanges changes,
             ReadIndexer reads,
             Quiescence quiescence) {}
@@ -74,7 +74,7 @@ public final class RaftLoop implements Agent {
     private final RaftInbox inbox;
     private final PeerInput peers;
     private final ProposalQueue proposals;
-    private final Backlog backlog;
+    private final ApplyBacklog backlog;
     private final MemberChanges changes;
     private final ReadIndexer reads;
     private final Quiescence quiescence;
@@ -237,7 +237,7 @@ public final class RaftLoop implements Agent {
     }
 
     /** Queues a read for the next read index round. */
-    void read(Barrier barrier, long deadlineNanos) {
+    void read(BarrierCallback barrier, long deadlineNanos) {
         reads.addRead(barrier, deadlineNanos);
         inbox.requestArrived();
     }
@@ -246,7 +246,7 @@ public final class RaftLoop implements Agent {
      * Passes when a quorum has confirmed the leader of the term in a round that began after {@code
      * sinceNanos}, or any leader in the next round.
      */
-    void confirmLeader(long term, long sinceNanos, Barrier barrier, long deadlineNanos) {
+    void confirmLeader(long term, long sinceNanos, BarrierCallback barrier, long deadlineNanos) {
         if (reads.isConfirmedSince(term, sinceNanos)) {
             barrier.passed();
         } else {
@@ -495,7 +495,7 @@ public final class RaftLoop implements Agent {
             return 0;
         }
         isCampaignWanted = false;
-        if (!EndedLeader.isWithoutLeader(node)) {
+        if (!FastFailover.isWithoutLeader(node)) {
             return 0;
         }
         try {

@@ -4,10 +4,10 @@ import dev.plinth.raft.Entry;
 import dev.plinth.raft.HardState;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.NodeOutput;
-import dev.plinth.server.replication.leadership.EndedLeader;
+import dev.plinth.server.replication.leadership.FastFailover;
 import dev.plinth.server.replication.leadership.LateHeartbeats;
-import dev.plinth.server.replication.proposals.Backlog;
-import dev.plinth.server.timeline.Track;
+import dev.plinth.server.replication.proposals.ApplyBacklog;
+import dev.plinth.server.timeline.SpanRing;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,14 +25,14 @@ final class RaftOutput {
     private final NodeOutput node;
     private final RaftInbox inbox;
     private final WalWriter wal;
-    private final Backlog backlog;
+    private final ApplyBacklog backlog;
     private final ApplyLoop apply;
     private final StatusPublisher publisher;
     private final LateHeartbeats heartbeats;
     private final Quiescence quiescence;
-    private final Track stored;
+    private final SpanRing stored;
     private final Clock clock;
-    private final AppendUrgency urgency = new AppendUrgency();
+    private final DeferrableAppends deferrable = new DeferrableAppends();
     private final List<Message> outgoing = new ArrayList<>();
     private PeerTransport transport = PeerTransport.NONE;
 
@@ -49,12 +49,12 @@ final class RaftOutput {
             NodeOutput node,
             RaftInbox inbox,
             WalWriter wal,
-            Backlog backlog,
+            ApplyBacklog backlog,
             ApplyLoop apply,
             StatusPublisher publisher,
             LateHeartbeats heartbeats,
             Quiescence quiescence,
-            Track stored,
+            SpanRing stored,
             Clock clock) {
         this.node = node;
         this.inbox = inbox;
@@ -78,12 +78,12 @@ final class RaftOutput {
         if (append != null) {
             wal.append(append);
             backlog.appended(append);
-            handedToLog(urgency.isUrgent(append));
+            handedToLog(deferrable.isUrgent(append));
         }
         HardState commit = node.takeCommit();
         if (commit != null) {
             wal.commit(commit);
-            urgency.committed(commit.commit());
+            deferrable.committed(commit.commit());
             handedToLog(false);
         }
         List<Entry> committed = node.takeCommitted();
@@ -116,7 +116,7 @@ final class RaftOutput {
                 case HEARTBEAT -> heartbeats.sent(message.to(), clock.monotonicNanos());
                 // Do this now, so that the log keeps the entries that follow the snapshot.
                 case SNAP -> publisher.publishProgress();
-                case PRE_VOTE, VOTE -> outgoing.set(i, EndedLeader.marked(message));
+                case PRE_VOTE, VOTE -> outgoing.set(i, FastFailover.marked(message));
                 default -> {}
             }
         }

@@ -36,7 +36,9 @@ enum TurnPolicy {
         }
     };
 
-    /** Whether to delay work for larger batches: {@link ProposalPacer}, {@link AppendUrgency}. */
+    /**
+     * Whether to delay work for larger batches: {@link ProposalPacer}, {@link DeferrableAppends}.
+     */
     final boolean collectsWork;
 
     TurnPolicy(boolean collectsWork) {

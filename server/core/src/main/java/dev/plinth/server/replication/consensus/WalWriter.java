@@ -10,8 +10,8 @@ import dev.plinth.raft.StorageException;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.AgentLock;
 import dev.plinth.server.agent.MpscQueue;
-import dev.plinth.server.replication.proposals.Backlog;
-import dev.plinth.server.timeline.Track;
+import dev.plinth.server.replication.proposals.ApplyBacklog;
+import dev.plinth.server.timeline.SpanRing;
 import dev.plinth.walio.io.Check;
 import dev.plinth.walio.io.Clock;
 import java.io.IOException;
@@ -68,9 +68,9 @@ public final class WalWriter implements Agent {
     private EntryLog log;
     private final MemoryStorage storage;
     private final Clock clock;
-    private final Track writes;
+    private final SpanRing writes;
     private final SyncObserver observer;
-    private final SnapshotKeeper.SnapshotFiles snapshotFiles;
+    private final LogTruncator.SnapshotFiles snapshotFiles;
 
     /** raft's appends and hard states, marks and syncs. */
     private final MpscQueue<Object> queue = new MpscQueue<>(QUEUE_MAX);
@@ -118,9 +118,9 @@ public final class WalWriter implements Agent {
             MemoryStorage storage,
             HardState written,
             Clock clock,
-            Track writes,
+            SpanRing writes,
             SyncObserver observer,
-            SnapshotKeeper.SnapshotFiles snapshotFiles) {
+            LogTruncator.SnapshotFiles snapshotFiles) {
         this.log = log;
         this.storage = storage;
         this.written = written;
@@ -283,7 +283,7 @@ public final class WalWriter implements Agent {
                 case Message message -> {
                     mustSync |= write(message);
                     hasSnapshot = message.snapshot() != null;
-                    bytes += Backlog.bytesOf(message.entries());
+                    bytes += ApplyBacklog.bytesOf(message.entries());
                 }
                 case HardState state -> mustSync |= write(state);
                 case Mark(SnapshotMetadata snapshot, Runnable _) -> {

@@ -6,8 +6,8 @@ import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.mvcc.HashResult;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.replication.maintenance.OwnProposals;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.maintenance.InternalProposer;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.text.GoDuration;
@@ -55,7 +55,7 @@ public final class CorruptionChecks {
     private final LocalMember member;
     private final Keys keys;
     private final PeerHashes peers;
-    private final OwnProposals proposals;
+    private final InternalProposer proposals;
     private final long timeoutNanos;
     private final Log log;
     private long lastCheckedRevision;
@@ -68,7 +68,7 @@ public final class CorruptionChecks {
         this.member = member;
         this.keys = keys;
         this.peers = peers;
-        this.proposals = new OwnProposals(member);
+        this.proposals = new InternalProposer(member);
         this.timeoutNanos = timeoutNanos;
         this.log = log;
     }
@@ -201,7 +201,8 @@ public final class CorruptionChecks {
      */
     private boolean isUpToDate() throws InterruptedException {
         CompletableFuture<Boolean> reached = new CompletableFuture<>();
-        member.readBarrier(Barrier.of(() -> reached.complete(true), _ -> reached.complete(false)));
+        member.readBarrier(
+                BarrierCallback.of(() -> reached.complete(true), _ -> reached.complete(false)));
         try {
             return reached.get(timeoutNanos, TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException _) {

@@ -5,7 +5,7 @@ import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.cluster.ClusterMember;
@@ -108,7 +108,7 @@ public final class SuspectSnapshots implements PinnedStates.Guard {
             hasProbeFailed = committed == probedIndex;
             probedIndex = committed;
             probedAtNanos = now;
-            var _ = new OwnProposals(member).probe();
+            var _ = new InternalProposer(member).probe();
         }
         return hasProbeFailed && committed == probedIndex;
     }
@@ -121,6 +121,7 @@ public final class SuspectSnapshots implements PinnedStates.Guard {
                         .setMemberID(id)
                         .setAlarm(AlarmType.CORRUPT)
                         .build();
-        new OwnProposals(member).propose(InternalRaftRequest.ALARM_FIELD_NUMBER, alarm, _ -> {});
+        new InternalProposer(member)
+                .propose(InternalRaftRequest.ALARM_FIELD_NUMBER, alarm, _ -> {});
     }
 }

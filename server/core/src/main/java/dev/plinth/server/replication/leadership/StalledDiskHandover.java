@@ -61,13 +61,13 @@ public final class StalledDiskHandover {
         }
         // If no voter has responded since the last quorum check, the next tick tries again.
         LongPredicate responds = id -> hasResponded(status, id);
-        OptionalLong best = Successors.best(status, own.match() + 1, responds);
+        OptionalLong best = SuccessorRanking.best(status, own.match() + 1, responds);
         if (best.isPresent()) {
             // The warm voter's disk may have stopped since, so a retry only looks at the logs.
             long successor =
                     isRetry
                             ? best.getAsLong()
-                            : Successors.preferWarm(
+                            : SuccessorRanking.preferWarm(
                                     status, best.getAsLong(), own.match() + 1, isCold, responds);
             isRetry = true;
             log.warn(

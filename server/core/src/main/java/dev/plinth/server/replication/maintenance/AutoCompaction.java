@@ -45,7 +45,7 @@ public final class AutoCompaction {
     private final LongSupplier currentRevision;
     private final Clock clock;
     private final Log log;
-    private final OwnProposals proposals;
+    private final InternalProposer proposals;
     private final Policy policy;
     private final long intervalNanos;
     private volatile boolean isUnderWay;
@@ -61,7 +61,7 @@ public final class AutoCompaction {
         this.currentRevision = currentRevision;
         this.clock = clock;
         this.log = log;
-        this.proposals = new OwnProposals(member);
+        this.proposals = new InternalProposer(member);
         this.policy = policy;
         this.intervalNanos = intervalNanos;
     }

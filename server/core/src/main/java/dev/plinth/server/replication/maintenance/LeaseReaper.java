@@ -8,7 +8,7 @@ import dev.plinth.mvcc.lease.LeaseWork;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.result.RefusedException;
@@ -30,7 +30,7 @@ public final class LeaseReaper {
 
     private final LocalMember member;
     private final Lessor lessor;
-    private final OwnProposals proposals;
+    private final InternalProposer proposals;
     private final Supplier<Caller> root;
     private final boolean isPriority;
     private final Clock clock;
@@ -56,7 +56,7 @@ public final class LeaseReaper {
         this.isPriority = isPriority;
         this.member = member;
         this.lessor = lessor;
-        this.proposals = new OwnProposals(member);
+        this.proposals = new InternalProposer(member);
         this.clock = clock;
         this.log = log;
     }
@@ -76,7 +76,7 @@ public final class LeaseReaper {
             return;
         }
         member.ensureLeadership(
-                new Barrier() {
+                new BarrierCallback() {
                     @Override
                     public void passed() {
                         propose(work);

@@ -53,9 +53,9 @@ public interface ClusterCalls {
     CompletionStage<Void> transferLeadership(long target);
 
     /** Gives other groups a say in all later changes. Calls that change nothing ignore them. */
-    default void guardWith(Dependents dependents) {}
+    default void guardWith(DependentGroups dependents) {}
 
-    default Dependents dependents() {
-        return Dependents.NONE;
+    default DependentGroups dependents() {
+        return DependentGroups.NONE;
     }
 }

@@ -117,17 +117,17 @@ public interface LocalMember {
      *
      * <p>If there is nothing to wait for, it may pass on the calling thread.
      */
-    void readBarrier(Barrier barrier);
+    void readBarrier(BarrierCallback barrier);
 
     /**
      * Passes when the applied index has reached {@code index}. Fails with {@link
      * EtcdError#TIMEOUT_WAITING_APPLIED} after {@code timeoutNanos}.
      */
-    void awaitApplied(long index, long timeoutNanos, Barrier barrier);
+    void awaitApplied(long index, long timeoutNanos, BarrierCallback barrier);
 
     /**
      * Passes if this member is the leader, and a majority confirms that it had no successor half an
      * election timeout ago. Fails otherwise.
      */
-    void ensureLeadership(Barrier barrier);
+    void ensureLeadership(BarrierCallback barrier);
 }

@@ -2,7 +2,7 @@ package dev.plinth.server.replication.peer;
 
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
-import dev.plinth.server.lifecycle.Warmth;
+import dev.plinth.server.lifecycle.WarmUpState;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
@@ -41,15 +41,15 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
      */
     private static final long LEAVING_NANOS = 1_000_000_000L;
 
-    private final PeerSurroundings surroundings;
+    private final PeerContext peerContext;
 
-    private final MessageGate gate;
+    private final MessageFilter gate;
     private final Map<Long, Peer> peers = new ConcurrentHashMap<>();
     private final Set<Peer> leaving = ConcurrentHashMap.newKeySet();
     private final Map<Long, Pipeline> remotes = new ConcurrentHashMap<>();
     private final Set<Long> knownMembers = new HashSet<>();
     private boolean isClosed;
-    private volatile Warmth warmth = Warmth.warm();
+    private volatile WarmUpState warmUpState = WarmUpState.warm();
 
     /** The values of {@link #peers}. Looking one up there would box its ID for each message. */
     private volatile Peer[] listed = {};
@@ -65,8 +65,8 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
             NetworkMetrics metrics,
             Clock clock,
             Log log) {
-        this.surroundings =
-                new PeerSurroundings(
+        this.peerContext =
+                new PeerContext(
                         self,
                         dialer,
                         new PeerHttp(dialer),
@@ -76,11 +76,11 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
                         clock,
                         log);
 
-        this.gate = new MessageGate(self.memberId(), log);
+        this.gate = new MessageFilter(self.memberId(), log);
     }
 
-    public PeerSurroundings surroundings() {
-        return surroundings;
+    public PeerContext peerContext() {
+        return peerContext;
     }
 
     @Override
@@ -94,21 +94,21 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     }
 
     /** Lets the others know whether this process is warm. Call this before any is added. */
-    public void announce(Warmth ofProcess) {
-        warmth = ofProcess;
-        ofProcess.whenWarm(() -> peers.values().forEach(Peer::tellWarmth));
+    public void announce(WarmUpState ofProcess) {
+        warmUpState = ofProcess;
+        ofProcess.whenWarm(() -> peers.values().forEach(Peer::sendWarmUpState));
     }
 
     @Override
     public boolean isCold(long memberId) {
-        if (memberId == surroundings.self().memberId()) {
-            return !warmth.isWarm();
+        if (memberId == peerContext.self().memberId()) {
+            return !warmUpState.isWarm();
         }
         Peer peer = peer(memberId);
         return peer != null && peer.isCold();
     }
 
-    public MessageGate gate() {
+    public MessageFilter gate() {
         return gate;
     }
 
@@ -130,7 +130,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
             boolean isTaken =
                     remote != null && message.type() != MessageType.SNAP && remote.offer(message);
             if (!isTaken) {
-                surroundings
+                peerContext
                         .log()
                         .debug(
                                 "ignored message send request; unknown remote peer target",
@@ -141,7 +141,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
                 if (message.type() == MessageType.SNAP) {
                     // raft sends nothing else to this member until it knows the result of the
                     // snapshot.
-                    surroundings.receiver().snapshotSent(to, false);
+                    peerContext.receiver().snapshotSent(to, false);
                 }
             }
         }
@@ -155,7 +155,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         gate.setRemoved(Set.copyOf(view.removed()));
         showKnown(view);
         for (ClusterMember member : view.members().values()) {
-            if (member.id() == surroundings.self().memberId() || member.peerUrls().isEmpty()) {
+            if (member.id() == peerContext.self().memberId() || member.peerUrls().isEmpty()) {
                 continue;
             }
             Peer known = peers.get(member.id());
@@ -169,19 +169,19 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
             Peer gone = peers.remove(id);
             if (gone != null) {
                 list();
-                surroundings
+                peerContext
                         .log()
                         .info(
                                 "removed remote peer",
                                 "local-member-id",
-                                MemberIds.text(surroundings.self().memberId()),
+                                MemberIds.text(peerContext.self().memberId()),
                                 "removed-remote-peer-id",
                                 MemberIds.text(id));
                 leaving.add(gone);
                 gone.after(LEAVING_NANOS, () -> stopLeaving(gone));
             }
         }
-        if (view.removed().contains(surroundings.self().memberId())) {
+        if (view.removed().contains(peerContext.self().memberId())) {
             stopAll();
         }
     }
@@ -191,12 +191,12 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
      * seen.
      */
     private void showKnown(ClusterView view) {
-        String self = MemberIds.text(surroundings.self().memberId());
+        String self = MemberIds.text(peerContext.self().memberId());
         for (long id : view.members().keySet()) {
             knownMembers.add(id);
         }
         for (long id : knownMembers) {
-            surroundings
+            peerContext
                     .metrics()
                     .known
                     .with(self, MemberIds.text(id))
@@ -207,7 +207,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     /** Adds the members of the cluster that this one is joining, before the log mentions them. */
     public synchronized void join(List<ClusterMember> existing) {
         for (ClusterMember member : existing) {
-            if (member.id() != surroundings.self().memberId()) {
+            if (member.id() != peerContext.self().memberId()) {
                 // As in etcd, each is a remote too. That only counts once the peer is removed.
                 addRemote(member.id(), member.peerUrls());
                 add(member);
@@ -220,16 +220,16 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     }
 
     private void add(ClusterMember member) {
-        Peer peer = new Peer(member.id(), member.peerUrls(), surroundings, gate, warmth);
+        Peer peer = new Peer(member.id(), member.peerUrls(), peerContext, gate, warmUpState);
         peers.put(member.id(), peer);
         list();
         peer.start();
-        surroundings
+        peerContext
                 .log()
                 .info(
                         "added remote peer",
                         "local-member-id",
-                        MemberIds.text(surroundings.self().memberId()),
+                        MemberIds.text(peerContext.self().memberId()),
                         "remote-peer-id",
                         MemberIds.text(member.id()),
                         "remote-peer-urls",
@@ -240,7 +240,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     public synchronized void addRemote(long id, List<String> urls) {
         if (isClosed
                 || urls.isEmpty()
-                || id == surroundings.self().memberId()
+                || id == peerContext.self().memberId()
                 || peers.containsKey(id)
                 || remotes.containsKey(id)
                 || remotes.size() >= REMOTES_MAX
@@ -248,9 +248,9 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
             return;
         }
         PeerMetrics metrics =
-                new PeerMetrics(surroundings.metrics(), surroundings.self().memberId(), id);
-        PeerStatus status = new PeerStatus(id, metrics, surroundings.clock(), surroundings.log());
-        remotes.put(id, new Pipeline(id, new UrlPicker(urls), status, surroundings, metrics));
+                new PeerMetrics(peerContext.metrics(), peerContext.self().memberId(), id);
+        PeerStatus status = new PeerStatus(id, metrics, peerContext.clock(), peerContext.log());
+        remotes.put(id, new Pipeline(id, new UrlPicker(urls), status, peerContext, metrics));
     }
 
     public @Nullable Peer peer(long id) {
@@ -268,7 +268,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
             return peer.metrics().receive();
         }
         Pipeline remote = remotes.get(senderId);
-        return remote == null ? surroundings.metrics().strangers() : remote.metrics().receive();
+        return remote == null ? peerContext.metrics().strangers() : remote.metrics().receive();
     }
 
     /**

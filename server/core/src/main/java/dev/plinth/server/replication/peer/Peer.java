@@ -2,7 +2,7 @@ package dev.plinth.server.replication.peer;
 
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
-import dev.plinth.server.lifecycle.Warmth;
+import dev.plinth.server.lifecycle.WarmUpState;
 import dev.plinth.server.replication.peer.codec.StreamKind;
 import dev.plinth.server.state.cluster.MemberIds;
 import io.netty.channel.Channel;
@@ -21,10 +21,10 @@ import java.util.concurrent.TimeUnit;
  */
 public final class Peer {
     private final long memberId;
-    private final PeerSurroundings surroundings;
+    private final PeerContext peerContext;
     private final UrlPicker urls;
     private final PeerStatus status;
-    private final MessageGate gate;
+    private final MessageFilter gate;
     private final PeerMetrics metrics;
     private final StreamWriter messageWriter;
     private final StreamWriter appendWriter;
@@ -37,43 +37,43 @@ public final class Peer {
     private volatile List<String> urlTexts;
 
     /**
-     * @param warmth that of this process
+     * @param warmUpState that of this process
      */
     Peer(
             long memberId,
             List<String> peerUrls,
-            PeerSurroundings surroundings,
-            MessageGate gate,
-            Warmth warmth) {
+            PeerContext peerContext,
+            MessageFilter gate,
+            WarmUpState warmUpState) {
         this.memberId = memberId;
-        this.surroundings = surroundings;
+        this.peerContext = peerContext;
         this.gate = gate;
         this.urlTexts = peerUrls;
         urls = new UrlPicker(peerUrls);
-        metrics = new PeerMetrics(surroundings.metrics(), surroundings.self().memberId(), memberId);
-        status = new PeerStatus(memberId, metrics, surroundings.clock(), surroundings.log());
-        loop = surroundings.dialer().nextLoop();
+        metrics = new PeerMetrics(peerContext.metrics(), peerContext.self().memberId(), memberId);
+        status = new PeerStatus(memberId, metrics, peerContext.clock(), peerContext.log());
+        loop = peerContext.dialer().nextLoop();
         messageWriter =
                 new StreamWriter(
                         memberId,
                         StreamKind.MESSAGE,
                         status,
-                        surroundings,
+                        peerContext,
                         metrics,
-                        () -> !warmth.isWarm());
+                        () -> !warmUpState.isWarm());
         appendWriter =
                 new StreamWriter(
-                        memberId, StreamKind.APPEND, status, surroundings, metrics, () -> false);
+                        memberId, StreamKind.APPEND, status, peerContext, metrics, () -> false);
         messageReader = reader(StreamKind.MESSAGE);
         appendReader = reader(StreamKind.APPEND);
-        pipeline = new Pipeline(memberId, urls, status, surroundings, metrics);
-        snapshots = new SnapshotSender(memberId, urls, status, surroundings, metrics);
-        prober = new Prober(memberId, urls, surroundings, metrics);
+        pipeline = new Pipeline(memberId, urls, status, peerContext, metrics);
+        snapshots = new SnapshotSender(memberId, urls, status, peerContext, metrics);
+        prober = new Prober(memberId, urls, peerContext, metrics);
     }
 
     private StreamReader reader(StreamKind kind) {
         return new StreamReader(
-                memberId, kind, urls, status, surroundings, metrics, gate, loop, this::refused);
+                memberId, kind, urls, status, peerContext, metrics, gate, loop, this::refused);
     }
 
     /**
@@ -85,7 +85,7 @@ public final class Peer {
                 && !appendWriter.isOpen()
                 && !messageReader.isOpen()
                 && !appendReader.isOpen()) {
-            surroundings.receiver().ended(memberId);
+            peerContext.receiver().ended(memberId);
         }
     }
 
@@ -97,7 +97,7 @@ public final class Peer {
         messageReader.start();
         appendReader.start();
         prober.start(loop);
-        surroundings.log().info("started remote peer", "remote-peer-id", MemberIds.text(memberId));
+        peerContext.log().info("started remote peer", "remote-peer-id", MemberIds.text(memberId));
     }
 
     /**
@@ -142,7 +142,7 @@ public final class Peer {
 
     private void lost(Message message) {
         metrics.sendFailed();
-        surroundings
+        peerContext
                 .log()
                 .debug(
                         "dropped internal Raft message since sending buffer is full",
@@ -150,9 +150,9 @@ public final class Peer {
                         message.type().toString(),
                         "remote-peer-id",
                         MemberIds.text(memberId));
-        surroundings.receiver().unreachable(memberId);
+        peerContext.receiver().unreachable(memberId);
         if (message.type() == MessageType.SNAP) {
-            surroundings.receiver().snapshotSent(memberId, false);
+            peerContext.receiver().snapshotSent(memberId, false);
         }
     }
 
@@ -161,7 +161,7 @@ public final class Peer {
         (kind == StreamKind.MESSAGE ? messageWriter : appendWriter).attach(channel);
         if (kind == StreamKind.MESSAGE) {
             snapshots.receiverReturned();
-            surroundings.receiver().connected(memberId);
+            peerContext.receiver().connected(memberId);
         }
     }
 
@@ -169,12 +169,12 @@ public final class Peer {
         if (!newUrls.equals(urlTexts)) {
             urlTexts = newUrls;
             urls.update(newUrls);
-            surroundings
+            peerContext
                     .log()
                     .info(
                             "updated remote peer",
                             "local-member-id",
-                            MemberIds.text(surroundings.self().memberId()),
+                            MemberIds.text(peerContext.self().memberId()),
                             "updated-remote-peer-id",
                             MemberIds.text(memberId),
                             "updated-remote-peer-urls",
@@ -191,8 +191,8 @@ public final class Peer {
     }
 
     /** Tells the member that this process has become warm. */
-    void tellWarmth() {
-        messageWriter.tellWarmth();
+    void sendWarmUpState() {
+        messageWriter.sendWarmUpState();
     }
 
     PeerMetrics metrics() {
@@ -212,6 +212,6 @@ public final class Peer {
         appendWriter.stop();
         pipeline.stop();
         status.forget();
-        surroundings.log().info("stopped remote peer", "remote-peer-id", MemberIds.text(memberId));
+        peerContext.log().info("stopped remote peer", "remote-peer-id", MemberIds.text(memberId));
     }
 }

@@ -24,7 +24,7 @@ final class Pipeline {
     private final long memberId;
     private final UrlPicker urls;
     private final PeerStatus status;
-    private final PeerSurroundings surroundings;
+    private final PeerContext peerContext;
     private final PeerMetrics metrics;
 
     // Guarded by this.
@@ -36,14 +36,14 @@ final class Pipeline {
             long memberId,
             UrlPicker urls,
             PeerStatus status,
-            PeerSurroundings surroundings,
+            PeerContext peerContext,
             PeerMetrics metrics) {
         this.memberId = memberId;
         this.urls = urls;
         this.status = status;
-        this.surroundings = surroundings;
+        this.peerContext = peerContext;
         this.metrics = metrics;
-        this.waiting = new MessageQueue(surroundings.clock());
+        this.waiting = new MessageQueue(peerContext.clock());
     }
 
     /** Adds a message. Returns false if too many are waiting. */
@@ -82,9 +82,9 @@ final class Pipeline {
 
     private void post(Message message) {
         PeerUrl url = urls.pick();
-        byte[] body = message.toBytes(surroundings.self().form());
+        byte[] body = message.toBytes(peerContext.self().form());
         var _ =
-                surroundings
+                peerContext
                         .http()
                         .post(
                                 url,
@@ -93,7 +93,7 @@ final class Pipeline {
                                 headers -> {
                                     headers.set(
                                             HttpHeaderNames.CONTENT_TYPE, "application/protobuf");
-                                    PeerHeaders.introduce(headers, surroundings.self());
+                                    PeerHeaders.introduce(headers, peerContext.self());
                                 },
                                 TIMEOUT_NANOS,
                                 RESPONSE_BYTES_MAX)
@@ -127,13 +127,13 @@ final class Pipeline {
                                 response.text());
         if (response != null && response.status() == 403) {
             // With this status, the member says that this one was removed from the cluster.
-            surroundings.receiver().removed(memberId);
+            peerContext.receiver().removed(memberId);
         }
         urls.failed(url);
         metrics.sendFailed();
         status.deactivate("post", reason);
-        surroundings.receiver().unreachable(memberId);
-        surroundings
+        peerContext.receiver().unreachable(memberId);
+        peerContext
                 .log()
                 .debug(
                         "failed to post Raft message",

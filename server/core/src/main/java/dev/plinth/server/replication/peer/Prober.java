@@ -28,7 +28,7 @@ final class Prober {
 
     private final long memberId;
     private final UrlPicker urls;
-    private final PeerSurroundings surroundings;
+    private final PeerContext peerContext;
     private final PeerMetrics metrics;
     private final PeerHttp http;
 
@@ -36,13 +36,13 @@ final class Prober {
     private long warnedNanos;
     private volatile @Nullable ScheduledFuture<?> running;
 
-    Prober(long memberId, UrlPicker urls, PeerSurroundings surroundings, PeerMetrics metrics) {
+    Prober(long memberId, UrlPicker urls, PeerContext peerContext, PeerMetrics metrics) {
         this.memberId = memberId;
         this.urls = urls;
-        this.surroundings = surroundings;
+        this.peerContext = peerContext;
         this.metrics = metrics;
-        this.http = PeerHttp.keepingConnections(surroundings.dialer());
-        this.warnedNanos = surroundings.clock().monotonicNanos() - WARNING_PAUSE_NANOS;
+        this.http = PeerHttp.keepingConnections(peerContext.dialer());
+        this.warnedNanos = peerContext.clock().monotonicNanos() - WARNING_PAUSE_NANOS;
     }
 
     void start(EventLoop loop) {
@@ -60,7 +60,7 @@ final class Prober {
 
     private void probe() {
         PeerUrl url = urls.pick();
-        long start = surroundings.clock().monotonicNanos();
+        long start = peerContext.clock().monotonicNanos();
         var _ =
                 http.get(url, "/raft/probing", _ -> {}, PERIOD_NANOS, RESPONSE_BYTES_MAX)
                         .whenComplete((response, failure) -> {
@@ -75,7 +75,7 @@ final class Prober {
     }
 
     private void received(PeerUrl url, long start, String json) {
-        long took = surroundings.clock().monotonicNanos() - start;
+        long took = peerContext.clock().monotonicNanos() - start;
         try {
             JsonObject health = JsonParser.parseString(json).getAsJsonObject();
             if (!health.has("OK") || !health.has("Now") || !health.get("OK").getAsBoolean()) {
@@ -85,7 +85,7 @@ final class Prober {
             smoothedNanos = 0.875 * smoothedNanos + 0.125 * took;
             metrics.roundTrip((long) smoothedNanos);
             Instant theirs = OffsetDateTime.parse(health.get("Now").getAsString()).toInstant();
-            Instant ours = Instant.ofEpochMilli(surroundings.clock().wallMillis());
+            Instant ours = Instant.ofEpochMilli(peerContext.clock().wallMillis());
             // They read their clock half a round trip ago. The result is negative if their clock is
             // ahead. Then the other member warns, as it probes us.
             Duration drift = Duration.between(theirs, ours).minusNanos((long) smoothedNanos / 2);
@@ -94,7 +94,7 @@ final class Prober {
                 metrics.clockIsAhead(Duration.between(ours, theirs).plusNanos(took / 2));
             }
             if (drift.compareTo(DRIFT_MAX) > 0 && mayWarn()) {
-                surroundings
+                peerContext
                         .log()
                         .warn(
                                 "prober found high clock drift",
@@ -114,7 +114,7 @@ final class Prober {
     private void unhealthy(PeerUrl url, String reason) {
         urls.failed(url);
         if (mayWarn()) {
-            surroundings
+            peerContext
                     .log()
                     .warn(
                             "prober detected unhealthy status",
@@ -127,7 +127,7 @@ final class Prober {
 
     /** Returns true at most once per pause, so only call it if there is something to log. */
     private synchronized boolean mayWarn() {
-        long now = surroundings.clock().monotonicNanos();
+        long now = peerContext.clock().monotonicNanos();
         if (now - warnedNanos < WARNING_PAUSE_NANOS) {
             return false;
         }

@@ -32,7 +32,7 @@ public final class SnapshotSender {
     private final long memberId;
     private final UrlPicker urls;
     private final PeerStatus status;
-    private final PeerSurroundings surroundings;
+    private final PeerContext peerContext;
     private final PeerMetrics metrics;
     private final AtomicBoolean isUnderWay = new AtomicBoolean();
     private volatile @Nullable SnapshotTransfer transfer;
@@ -44,17 +44,17 @@ public final class SnapshotSender {
             long memberId,
             UrlPicker urls,
             PeerStatus status,
-            PeerSurroundings surroundings,
+            PeerContext peerContext,
             PeerMetrics metrics) {
         this.memberId = memberId;
         this.urls = urls;
         this.status = status;
-        this.surroundings = surroundings;
+        this.peerContext = peerContext;
         this.metrics = metrics;
     }
 
     /** A sender for a member that has no other connections to the receiver. */
-    public static SnapshotSender to(long memberId, List<String> urls, PeerSurroundings around) {
+    public static SnapshotSender to(long memberId, List<String> urls, PeerContext around) {
         PeerMetrics metrics = new PeerMetrics(around.metrics(), around.self().memberId(), memberId);
         PeerStatus status = new PeerStatus(memberId, metrics, around.clock(), around.log());
         return new SnapshotSender(memberId, new UrlPicker(urls), status, around, metrics);
@@ -70,19 +70,19 @@ public final class SnapshotSender {
         if (!isUnderWay.compareAndSet(false, true)) {
             return false;
         }
-        surroundings
+        peerContext
                 .snapshots()
                 .threads()
                 .execute(() -> {
                     boolean isDelivered = false;
-                    long start = surroundings.clock().monotonicNanos();
+                    long start = peerContext.clock().monotonicNanos();
                     metrics.snapshotBegun();
                     try {
                         isDelivered = send(message);
                     } finally {
                         transfer = null;
                         metrics.snapshotEnded(
-                                isDelivered, surroundings.clock().monotonicNanos() - start);
+                                isDelivered, peerContext.clock().monotonicNanos() - start);
                         endAfterPause(isDelivered);
                     }
                 });
@@ -97,18 +97,14 @@ public final class SnapshotSender {
         Runnable end =
                 () -> {
                     isUnderWay.set(false);
-                    surroundings.receiver().snapshotSent(memberId, isDelivered);
+                    peerContext.receiver().snapshotSent(memberId, isDelivered);
                 };
         if (pauseNanos == 0) {
             end.run();
             return;
         }
         try {
-            var _ =
-                    surroundings
-                            .dialer()
-                            .nextLoop()
-                            .schedule(end, pauseNanos, TimeUnit.NANOSECONDS);
+            var _ = peerContext.dialer().nextLoop().schedule(end, pauseNanos, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException _) {
             // This member is stopping.
         }
@@ -123,16 +119,16 @@ public final class SnapshotSender {
     }
 
     private boolean send(Message message) {
-        var log = surroundings.log();
-        long start = surroundings.clock().monotonicNanos();
+        var log = peerContext.log();
+        long start = peerContext.clock().monotonicNanos();
         long lastPauseNanos = pauseNanos;
         pauseNanos = 0;
-        try (PinnedSnapshot pinned = surroundings.snapshots().source().pin(message)) {
+        try (PinnedSnapshot pinned = peerContext.snapshots().source().pin(message)) {
             var snapshot = pinned.message().snapshot();
             long index = snapshot == null ? 0 : snapshot.index();
             long bytes = pinned.databaseBytes();
             String size = ByteSizes.text(bytes);
-            String from = MemberIds.text(surroundings.self().memberId());
+            String from = MemberIds.text(peerContext.self().memberId());
             String to = MemberIds.text(memberId);
             Log database =
                     log.with(
@@ -147,12 +143,12 @@ public final class SnapshotSender {
             Log merged = log.with("from", from, "to", to, "bytes", bytes, "size", size);
             database.info("sending database snapshot");
             merged.info("sending merged snapshot");
-            SnapshotTransfer started = new SnapshotTransfer(memberId, urls, surroundings, pinned);
+            SnapshotTransfer started = new SnapshotTransfer(memberId, urls, peerContext, pinned);
             transfer = started;
             started.send();
             metrics.sent(pinned.databaseBytes());
             status.activate();
-            long nanos = surroundings.clock().monotonicNanos() - start;
+            long nanos = peerContext.clock().monotonicNanos() - start;
             database.info("sent database snapshot", "took-ms", nanos / 1_000_000);
             merged.info("sent merged snapshot", "took", GoDuration.format(nanos));
             return true;
@@ -175,7 +171,7 @@ public final class SnapshotSender {
         } catch (IOException | DatabaseException.NotOpen e) {
             metrics.sendFailed();
             status.deactivate("post snapshot", String.valueOf(e.getMessage()));
-            surroundings.receiver().unreachable(memberId);
+            peerContext.receiver().unreachable(memberId);
             log.warn(
                     "failed to send database snapshot",
                     "remote-peer-id",

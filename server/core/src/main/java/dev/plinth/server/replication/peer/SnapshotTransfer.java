@@ -33,26 +33,26 @@ final class SnapshotTransfer {
 
     private final long memberId;
     private final UrlPicker urls;
-    private final PeerSurroundings surroundings;
+    private final PeerContext peerContext;
     private final PinnedSnapshot pinned;
     private final String name;
     private volatile @Nullable SnapshotUpload underWay;
 
     SnapshotTransfer(
-            long memberId, UrlPicker urls, PeerSurroundings surroundings, PinnedSnapshot pinned) {
+            long memberId, UrlPicker urls, PeerContext peerContext, PinnedSnapshot pinned) {
         this.memberId = memberId;
         this.urls = urls;
-        this.surroundings = surroundings;
+        this.peerContext = peerContext;
         this.pinned = pinned;
         // The time makes names unique within this process. After a restart, the clock can repeat a
         // value, but hardly for a database of the same size.
         this.name =
                 "%s-%s-%x-%x"
                         .formatted(
-                                MemberIds.text(surroundings.self().memberId()),
+                                MemberIds.text(peerContext.self().memberId()),
                                 MemberIds.text(memberId),
                                 pinned.databaseBytes(),
-                                surroundings.clock().monotonicNanos());
+                                peerContext.clock().monotonicNanos());
     }
 
     /**
@@ -65,7 +65,7 @@ final class SnapshotTransfer {
         while (true) {
             PeerUrl url = urls.pick();
             IOException failure;
-            try (SnapshotUpload upload = SnapshotUpload.open(url, surroundings, name, offset)) {
+            try (SnapshotUpload upload = SnapshotUpload.open(url, peerContext, name, offset)) {
                 underWay = upload;
                 failure = sendFrom(offset, upload);
             } catch (IOException e) {
@@ -87,7 +87,7 @@ final class SnapshotTransfer {
                 throw failure;
             }
             offset = arrived;
-            surroundings
+            peerContext
                     .log()
                     .info(
                             "resuming database snapshot",
@@ -117,7 +117,7 @@ final class SnapshotTransfer {
     private @Nullable IOException sendFrom(long offset, SnapshotUpload upload)
             throws SnapshotUpload.RefusedException {
         try {
-            upload.writeHead(pinned.message().toBytes(surroundings.self().form()));
+            upload.writeHead(pinned.message().toBytes(peerContext.self().form()));
             pinned.writeTo(upload, offset);
             upload.finish();
             return null;
@@ -154,13 +154,13 @@ final class SnapshotTransfer {
     private PeerHttp.@Nullable Response ask() throws IOException {
         PeerUrl url = urls.pick();
         try {
-            return surroundings
+            return peerContext
                     .http()
                     .get(
                             url,
                             "/raft/snapshot",
                             headers -> {
-                                PeerHeaders.introduce(headers, surroundings.self());
+                                PeerHeaders.introduce(headers, peerContext.self());
                                 headers.set(PeerHeaders.TRANSFER, name);
                             },
                             RESPONSE_NANOS,
@@ -176,7 +176,7 @@ final class SnapshotTransfer {
 
     private void pause() throws IOException {
         try {
-            surroundings
+            peerContext
                     .dialer()
                     .nextLoop()
                     .schedule(() -> {}, PAUSE_NANOS, TimeUnit.NANOSECONDS)

@@ -56,7 +56,7 @@ final class SnapshotUpload implements WritableByteChannel {
         }
     }
 
-    private final PeerSurroundings surroundings;
+    private final PeerContext peerContext;
     private final Channel channel;
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
@@ -71,21 +71,21 @@ final class SnapshotUpload implements WritableByteChannel {
     private String failure = "connection closed";
     private final StringBuilder responseText = new StringBuilder();
 
-    private SnapshotUpload(PeerSurroundings surroundings, PeerUrl url) throws IOException {
-        this.surroundings = surroundings;
+    private SnapshotUpload(PeerContext peerContext, PeerUrl url) throws IOException {
+        this.peerContext = peerContext;
         var connecting =
-                surroundings.dialer().connect(url, surroundings.dialer().nextLoop(), new Events());
+                peerContext.dialer().connect(url, peerContext.dialer().nextLoop(), new Events());
         connecting.awaitUninterruptibly();
         if (!connecting.isSuccess()) {
             throw new IOException(Reasons.ofConnection(connecting.cause()));
         }
         channel = connecting.getNow();
-        SnapshotTransfers settings = surroundings.snapshots();
+        SnapshotTransfers settings = peerContext.snapshots();
         pace =
                 new SnapshotPace(
                         settings.bytesPerSecond(),
                         settings.commits(),
-                        surroundings.clock().monotonicNanos());
+                        peerContext.clock().monotonicNanos());
     }
 
     /**
@@ -94,19 +94,18 @@ final class SnapshotUpload implements WritableByteChannel {
      * @param transfer identifies the whole transfer; this request may be a later part of it
      * @param offset position in the database at which this request continues
      */
-    static SnapshotUpload open(
-            PeerUrl url, PeerSurroundings surroundings, String transfer, long offset)
+    static SnapshotUpload open(PeerUrl url, PeerContext peerContext, String transfer, long offset)
             throws IOException {
-        SnapshotUpload upload = new SnapshotUpload(surroundings, url);
+        SnapshotUpload upload = new SnapshotUpload(peerContext, url);
         var request =
                 new DefaultHttpRequest(
                         HttpVersion.HTTP_1_1,
                         HttpMethod.POST,
-                        surroundings.dialer().pathPrefix() + "/raft/snapshot");
+                        peerContext.dialer().pathPrefix() + "/raft/snapshot");
         request.headers()
                 .set(HttpHeaderNames.HOST, url.hostHeader())
                 .set(HttpHeaderNames.CONTENT_TYPE, "application/octet-stream");
-        PeerHeaders.introduce(request.headers(), surroundings.self());
+        PeerHeaders.introduce(request.headers(), peerContext.self());
         request.headers().set(PeerHeaders.TRANSFER, transfer);
         if (offset > 0) {
             request.headers().set(PeerHeaders.OFFSET, offset);
@@ -149,7 +148,7 @@ final class SnapshotUpload implements WritableByteChannel {
 
     /** Waits until the socket accepts more data and the rate limit allows it. */
     private void awaitTurn(int bytes) throws IOException {
-        long due = pace.due(bytes, surroundings.clock().monotonicNanos());
+        long due = pace.due(bytes, peerContext.clock().monotonicNanos());
         lock.lock();
         try {
             long stallLeft = STALL_NANOS;
@@ -159,9 +158,9 @@ final class SnapshotUpload implements WritableByteChannel {
                 }
                 stallLeft = changed.awaitNanos(stallLeft);
             }
-            for (long wait = due - surroundings.clock().monotonicNanos();
+            for (long wait = due - peerContext.clock().monotonicNanos();
                     wait > 0 && !isClosed;
-                    wait = due - surroundings.clock().monotonicNanos()) {
+                    wait = due - peerContext.clock().monotonicNanos()) {
                 var _ = changed.await(wait, TimeUnit.NANOSECONDS);
             }
             requireOpen();

@@ -8,7 +8,7 @@ import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.peer.codec.StreamDecoder;
 import dev.plinth.server.replication.peer.codec.StreamFormatException;
 import dev.plinth.server.replication.peer.codec.StreamKind;
-import dev.plinth.server.replication.peer.codec.WarmthNotice;
+import dev.plinth.server.replication.peer.codec.WarmUpNotice;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.replication.peer.http.PeerUrl;
@@ -70,9 +70,9 @@ final class StreamReader {
     private final StreamKind kind;
     private final UrlPicker urls;
     private final PeerStatus status;
-    private final PeerSurroundings surroundings;
+    private final PeerContext peerContext;
     private final PeerMetrics metrics;
-    private final MessageGate gate;
+    private final MessageFilter gate;
     private final EventLoop loop;
     private final Runnable refused;
     private final AtomicLong untakenBytes = new AtomicLong();
@@ -88,16 +88,16 @@ final class StreamReader {
             StreamKind kind,
             UrlPicker urls,
             PeerStatus status,
-            PeerSurroundings surroundings,
+            PeerContext peerContext,
             PeerMetrics metrics,
-            MessageGate gate,
+            MessageFilter gate,
             EventLoop loop,
             Runnable refused) {
         this.memberId = memberId;
         this.kind = kind;
         this.urls = urls;
         this.status = status;
-        this.surroundings = surroundings;
+        this.peerContext = peerContext;
         this.metrics = metrics;
         this.gate = gate;
         this.loop = loop;
@@ -127,17 +127,17 @@ final class StreamReader {
     }
 
     private long readTimeoutNanos() {
-        return surroundings.dialer().timeouts().readNanos();
+        return peerContext.dialer().timeouts().readNanos();
     }
 
     private void dial() {
         if (isStopped) {
             return;
         }
-        lastDialNanos = surroundings.clock().monotonicNanos();
+        lastDialNanos = peerContext.clock().monotonicNanos();
         PeerUrl url = urls.pick();
         Attempt attempt = new Attempt(url);
-        surroundings
+        peerContext
                 .dialer()
                 .connect(url, loop, attempt)
                 .addListener(done -> {
@@ -151,7 +151,7 @@ final class StreamReader {
         if (isStopped) {
             return;
         }
-        long since = surroundings.clock().monotonicNanos() - lastDialNanos;
+        long since = peerContext.clock().monotonicNanos() - lastDialNanos;
         var _ = loop.schedule(this::dial, Math.max(0, REDIAL_NANOS - since), TimeUnit.NANOSECONDS);
     }
 
@@ -188,9 +188,9 @@ final class StreamReader {
             }
             var sizes = new AdaptiveRecvByteBufAllocator().maxMessagesPerRead(READS_PER_TURN);
             context.channel().config().setRecvByteBufAllocator(new LoanedReads(sizes));
-            heardNanos = surroundings.clock().monotonicNanos();
+            heardNanos = peerContext.clock().monotonicNanos();
             checkSilence(context);
-            PeerIdentity self = surroundings.self();
+            PeerIdentity self = peerContext.self();
             var request =
                     new DefaultFullHttpRequest(
                             HttpVersion.HTTP_1_1,
@@ -242,7 +242,7 @@ final class StreamReader {
         }
 
         private void checkSilence(ChannelHandlerContext context) {
-            long left = readTimeoutNanos() - (surroundings.clock().monotonicNanos() - heardNanos);
+            long left = readTimeoutNanos() - (peerContext.clock().monotonicNanos() - heardNanos);
             if (left > 0) {
                 silenceCheck =
                         loop.schedule(() -> checkSilence(context), left, TimeUnit.NANOSECONDS);
@@ -258,7 +258,7 @@ final class StreamReader {
          * increased, the connection may survive a silence that is too long for proposals.
          */
         private void hear() throws IOException {
-            long now = surroundings.clock().monotonicNanos();
+            long now = peerContext.clock().monotonicNanos();
             long silenceNanos = now - heardNanos;
             if (silenceNanos >= readTimeoutNanos()) {
                 throw new IOException(
@@ -290,7 +290,7 @@ final class StreamReader {
                 return;
             }
             if (code == 200) {
-                decoder = kind.newDecoder(memberId, surroundings.self().memberId());
+                decoder = kind.newDecoder(memberId, peerContext.self().memberId());
                 if (kind == StreamKind.MESSAGE) {
                     status.setCold(false);
                 }
@@ -318,8 +318,8 @@ final class StreamReader {
         }
 
         private void admit(Message message) {
-            if (WarmthNotice.is(message)) {
-                status.setCold(WarmthNotice.saysCold(message));
+            if (WarmUpNotice.is(message)) {
+                status.setCold(WarmUpNotice.saysCold(message));
             } else if (gate.admits(message)) {
                 arrived.add(message);
             }
@@ -352,10 +352,10 @@ final class StreamReader {
                 return;
             }
             Runnable taken = hold(context.channel(), bytes);
-            if (!surroundings.receiver().receive(messages, taken)) {
+            if (!peerContext.receiver().receive(messages, taken)) {
                 taken.run();
                 metrics.receive().failed();
-                surroundings
+                peerContext
                         .log()
                         .warn(
                                 "dropped Raft messages since receiving buffer is full",
@@ -392,13 +392,13 @@ final class StreamReader {
         }
 
         private void refused(int code, String text) {
-            var log = surroundings.log();
+            var log = peerContext.log();
             String peer = MemberIds.text(memberId);
             switch (code) {
                 case 410 -> {
                     // The peer says that this member was removed from the cluster.
                     isStopped = true;
-                    surroundings.receiver().removed(memberId);
+                    peerContext.receiver().removed(memberId);
                 }
                 case 404 -> {
                     urls.failed(url);
@@ -407,7 +407,7 @@ final class StreamReader {
                             "remote-peer-id",
                             peer,
                             "local-member-id",
-                            MemberIds.text(surroundings.self().memberId()));
+                            MemberIds.text(peerContext.self().memberId()));
                 }
                 case 412 -> {
                     // Another member may have taken over this address.
@@ -463,7 +463,7 @@ final class StreamReader {
             if (decoder == null) {
                 urls.failed(url);
             }
-            surroundings
+            peerContext
                     .log()
                     .debug(
                             "stream failed",
@@ -488,13 +488,13 @@ final class StreamReader {
     }
 
     private Log streamLog() {
-        return surroundings
+        return peerContext
                 .log()
                 .with(
                         "stream-reader-type",
                         kind.path(),
                         "local-member-id",
-                        MemberIds.text(surroundings.self().memberId()),
+                        MemberIds.text(peerContext.self().memberId()),
                         "remote-peer-id",
                         MemberIds.text(memberId));
     }

@@ -5,7 +5,7 @@ import dev.plinth.server.handshake.Reasons;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.peer.codec.StreamEncoder;
 import dev.plinth.server.replication.peer.codec.StreamKind;
-import dev.plinth.server.replication.peer.codec.WarmthNotice;
+import dev.plinth.server.replication.peer.codec.WarmUpNotice;
 import dev.plinth.server.sockets.ChunkWriter;
 import dev.plinth.server.state.cluster.MemberIds;
 import io.netty.buffer.ByteBuf;
@@ -67,16 +67,16 @@ final class StreamWriter {
                                     LINK_HEARTBEAT_NANOS,
                                     LINK_HEARTBEAT_NANOS,
                                     TimeUnit.NANOSECONDS);
-            tellWarmth();
+            sendWarmUpState();
             drain();
         }
 
         /** Bypasses the queue, which may drop messages. */
-        private void tellWarmth() {
+        private void sendWarmUpState() {
             if (isCold.getAsBoolean() != hasSaidCold) {
                 hasSaidCold = !hasSaidCold;
                 ByteBuf frame = chunks.begin(SHORT_MESSAGES_BYTES);
-                encoder.encode(WarmthNotice.of(hasSaidCold), frame);
+                encoder.encode(WarmUpNotice.of(hasSaidCold), frame);
                 chunks.write(frame, channel.newPromise());
                 chunks.flush();
             }
@@ -174,7 +174,7 @@ final class StreamWriter {
     private final long memberId;
     private final StreamKind kind;
     private final PeerStatus status;
-    private final PeerSurroundings surroundings;
+    private final PeerContext peerContext;
     private final PeerMetrics metrics;
     private final BooleanSupplier isCold;
 
@@ -197,18 +197,18 @@ final class StreamWriter {
             long memberId,
             StreamKind kind,
             PeerStatus status,
-            PeerSurroundings surroundings,
+            PeerContext peerContext,
             PeerMetrics metrics,
             BooleanSupplier isCold) {
         this.isCold = isCold;
         this.memberId = memberId;
         this.kind = kind;
         this.status = status;
-        this.surroundings = surroundings;
+        this.peerContext = peerContext;
         this.metrics = metrics;
         this.unwrittenHeartbeatsMax =
-                heartbeatsWithin(surroundings.dialer().timeouts().writeNanos());
-        this.queue = new MessageQueue(surroundings.clock());
+                heartbeatsWithin(peerContext.dialer().timeouts().writeNanos());
+        this.queue = new MessageQueue(peerContext.clock());
     }
 
     /** How many link heartbeats occur in a time span, rounded. */
@@ -253,7 +253,7 @@ final class StreamWriter {
 
     /** Starts using a connection whose response has begun. Call this on its event loop. */
     void attach(Channel channel) {
-        Link added = new Link(channel, kind.newEncoder(surroundings.self().form()));
+        Link added = new Link(channel, kind.newEncoder(peerContext.self().form()));
         Link replaced;
         synchronized (this) {
             if (isStopped) {
@@ -290,7 +290,7 @@ final class StreamWriter {
             }
         }
         status.deactivate(kind.path() + " stream writer", reason);
-        surroundings.receiver().unreachable(memberId);
+        peerContext.receiver().unreachable(memberId);
         if (hadMessages) {
             metrics.sendFailed();
         }
@@ -298,13 +298,13 @@ final class StreamWriter {
     }
 
     /** Tells the reader that this process has become warm. Any thread. */
-    void tellWarmth() {
+    void sendWarmUpState() {
         Link current;
         synchronized (this) {
             current = link;
         }
         if (current != null) {
-            current.channel.eventLoop().execute(current::tellWarmth);
+            current.channel.eventLoop().execute(current::sendWarmUpState);
         }
     }
 
@@ -323,13 +323,13 @@ final class StreamWriter {
     }
 
     private Log streamLog() {
-        return surroundings
+        return peerContext
                 .log()
                 .with(
                         "stream-writer-type",
                         kind.path(),
                         "local-member-id",
-                        MemberIds.text(surroundings.self().memberId()),
+                        MemberIds.text(peerContext.self().memberId()),
                         "remote-peer-id",
                         MemberIds.text(memberId));
     }

@@ -16,8 +16,8 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Proposals waiting to enter the log. While there is no leader, leadership is being transferred, or
- * the {@link Backlog} or the {@link ForwardingWindow} is full, they wait here until raft accepts
- * them or they time out.
+ * the {@link ApplyBacklog} or the {@link ForwardingWindow} is full, they wait here until raft
+ * accepts them or they time out.
  *
  * <p>A proposal whose caller has already received an error must never enter the log. The caller may
  * have written something else since, and the old value would overwrite it. So we check each

@@ -2,14 +2,15 @@ package dev.plinth.server.replication.reads;
 
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.ReadState;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.RequestIds;
-import dev.plinth.server.timeline.Track;
+import dev.plinth.server.timeline.SpanRing;
 import java.util.List;
 
 /**
- * Confirms linearizable reads, and that this member leads. The two have their own {@link Rounds}: a
- * read may have to wait for a follower's disk, and the renewal of a lease must not.
+ * Confirms linearizable reads, and that this member leads. The two have their own {@link
+ * ReadIndexRounds}: a read may have to wait for a follower's disk, and the renewal of a lease must
+ * not.
  *
  * <p>Only the raft loop uses this, except where a method says so.
  */
@@ -17,35 +18,35 @@ public final class ReadIndexer {
     /** Lets a confirmed caller go on. */
     public interface Applied {
         /** Passes the barrier once the entry with this index is applied. */
-        void await(long index, long deadlineNanos, Barrier barrier);
+        void await(long index, long deadlineNanos, BarrierCallback barrier);
     }
 
-    private final Rounds reads;
-    private final Rounds leadership;
+    private final ReadIndexRounds reads;
+    private final ReadIndexRounds leadership;
 
     /**
      * @param rounds gets the rounds of reads
      * @param overlaps whether a round may begin before the previous one has ended
      */
     public ReadIndexer(
-            RawNode node, RequestIds ids, Applied applied, Track rounds, boolean overlaps) {
-        reads = new Rounds(node::readIndex, ids, applied, rounds, overlaps);
+            RawNode node, RequestIds ids, Applied applied, SpanRing rounds, boolean overlaps) {
+        reads = new ReadIndexRounds(node::readIndex, ids, applied, rounds, overlaps);
         leadership =
-                new Rounds(
+                new ReadIndexRounds(
                         node::confirmLeadership,
                         ids,
                         (_, _, barrier) -> barrier.passed(),
-                        new Track(0),
+                        new SpanRing(0),
                         /* overlaps= */ false);
     }
 
     /** Adds a read to the next round. Any thread. */
-    public void addRead(Barrier barrier, long deadlineNanos) {
+    public void addRead(BarrierCallback barrier, long deadlineNanos) {
         reads.add(barrier, deadlineNanos);
     }
 
     /** Adds a caller who only needs to know that there is no later leader. Any thread. */
-    public void addLeadership(Barrier barrier, long deadlineNanos) {
+    public void addLeadership(BarrierCallback barrier, long deadlineNanos) {
         leadership.add(barrier, deadlineNanos);
     }
 

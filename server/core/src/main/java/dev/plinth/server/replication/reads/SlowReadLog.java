@@ -33,7 +33,7 @@ public final class SlowReadLog {
             log.warn(
                     "waiting for ReadIndex response took too long, retrying",
                     "retry-timeout",
-                    GoDuration.format(Rounds.RETRY_NANOS),
+                    GoDuration.format(ReadIndexRounds.RETRY_NANOS),
                     "count",
                     slow);
         }

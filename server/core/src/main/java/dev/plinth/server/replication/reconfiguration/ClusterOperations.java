@@ -10,7 +10,7 @@ import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.consensus.MemberChanges;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.ClusterCalls;
-import dev.plinth.server.replication.member.Dependents;
+import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -60,7 +60,7 @@ public final class ClusterOperations implements ClusterCalls {
     private final LeaderPromotions leader;
     private final PromotionListener promotions;
     private final Settings settings;
-    private volatile Dependents dependents = Dependents.NONE;
+    private volatile DependentGroups dependents = DependentGroups.NONE;
 
     /**
      * @param member sends changes through the log
@@ -84,12 +84,12 @@ public final class ClusterOperations implements ClusterCalls {
     }
 
     @Override
-    public void guardWith(Dependents newDependents) {
+    public void guardWith(DependentGroups newDependents) {
         dependents = newDependents;
     }
 
     @Override
-    public Dependents dependents() {
+    public DependentGroups dependents() {
         return dependents;
     }
 

@@ -2,7 +2,7 @@ package dev.plinth.server.replication.reconfiguration;
 
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.ConsensusMember;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.walio.io.Clock;
 import java.util.OptionalLong;
@@ -31,7 +31,7 @@ public final class CorruptionHandover {
     private static final int FOLLOWER_DELAY = 5;
 
     private final ConsensusMember member;
-    private final Succession succession;
+    private final SuccessorFinder successorFinder;
     private final Clock clock;
     private final long electionNanos;
     private final Log log;
@@ -46,9 +46,10 @@ public final class CorruptionHandover {
     private CompletableFuture<?> attempt = CompletableFuture.completedFuture(null);
     private volatile long lastSuccessor;
 
-    public CorruptionHandover(Succession succession, Clock clock, long electionNanos, Log log) {
-        this.member = succession.member();
-        this.succession = succession;
+    public CorruptionHandover(
+            SuccessorFinder successorFinder, Clock clock, long electionNanos, Log log) {
+        this.member = successorFinder.member();
+        this.successorFinder = successorFinder;
         this.clock = clock;
         this.electionNanos = electionNanos;
         this.log = log;
@@ -73,15 +74,18 @@ public final class CorruptionHandover {
             return;
         }
         boolean isLeader = leaderId == member.memberId();
-        if (isLeader && succession.hasTrustedVoter()) {
-            attempt = succession.chooseTrusted(lastSuccessor).thenAccept(this::handOver);
+        if (isLeader && successorFinder.hasTrustedVoter()) {
+            attempt = successorFinder.chooseTrusted(lastSuccessor).thenAccept(this::handOver);
         } else if (isLeader) {
             handOver(OptionalLong.empty());
             return;
         } else if (canLead() && now - suspectSinceNanos >= FOLLOWER_DELAY * electionNanos) {
             // Whoever applies a new entry has a working disk and has caught up.
             attempt =
-                    new OwnProposals(member).probe().thenRun(this::takeOver).toCompletableFuture();
+                    new InternalProposer(member)
+                            .probe()
+                            .thenRun(this::takeOver)
+                            .toCompletableFuture();
         } else {
             return;
         }
@@ -91,14 +95,14 @@ public final class CorruptionHandover {
 
     private boolean mustGo(long leaderId) {
         return leaderId != 0
-                && succession.isSuspect().test(leaderId)
-                && succession.isDoubted(leaderId);
+                && successorFinder.isSuspect().test(leaderId)
+                && successorFinder.isDoubted(leaderId);
     }
 
     private boolean canLead() {
         return !member.isLearner()
                 && member.damage() == null
-                && !succession.isSuspect().test(member.memberId());
+                && !successorFinder.isSuspect().test(member.memberId());
     }
 
     private void handOver(OptionalLong successor) {

@@ -20,7 +20,7 @@ public final class DamageHandover {
 
     private final ConsensusMember member;
     private final BooleanSupplier hasFailedTransfer;
-    private final Succession succession;
+    private final SuccessorFinder successorFinder;
     private final Clock clock;
     private final long electionNanos;
     private final Log log;
@@ -35,14 +35,14 @@ public final class DamageHandover {
      * @param hasFailedTransfer whether a damaged page has ended a snapshot since the last call
      */
     public DamageHandover(
-            Succession succession,
+            SuccessorFinder successorFinder,
             BooleanSupplier hasFailedTransfer,
             Clock clock,
             long electionNanos,
             Log log) {
-        this.member = succession.member();
+        this.member = successorFinder.member();
         this.hasFailedTransfer = hasFailedTransfer;
-        this.succession = succession;
+        this.successorFinder = successorFinder;
         this.clock = clock;
         this.electionNanos = electionNanos;
         this.log = log;
@@ -57,7 +57,7 @@ public final class DamageHandover {
         if (isLeader && (isTransferOwed || member.damage() != null) && now - dueNanos >= 0) {
             dueNanos = now + electionNanos;
             var _ =
-                    succession
+                    successorFinder
                             .choose(lastSuccessor)
                             .thenAccept(best -> best.ifPresent(this::handOver));
         }

@@ -12,21 +12,23 @@ import java.util.concurrent.TimeoutException;
 
 /**
  * The first step of a shutdown: a leader transfers its leadership, so that the others do not have
- * to wait for an election timeout. Clients are still served meanwhile, because {@code Assembly} has
- * their listeners stopped later. Their proposals wait and go to the new leader.
+ * to wait for an election timeout. Clients are still served meanwhile, because {@code
+ * ProcessAssembly} has their listeners stopped later. Their proposals wait and go to the new
+ * leader.
  *
  * <p>The wait is limited, and the member stops even if the transfer fails.
  */
 public final class LeadershipOnStop implements AutoCloseable {
     private final ConsensusMember member;
-    private final Succession succession;
+    private final SuccessorFinder successorFinder;
     private final long limitNanos;
     private final Clock clock;
     private final Log log;
 
-    public LeadershipOnStop(Succession succession, long limitNanos, Clock clock, Log log) {
-        this.member = succession.member();
-        this.succession = succession;
+    public LeadershipOnStop(
+            SuccessorFinder successorFinder, long limitNanos, Clock clock, Log log) {
+        this.member = successorFinder.member();
+        this.successorFinder = successorFinder;
         this.limitNanos = limitNanos;
         this.clock = clock;
         this.log = log.with("local-member-id", MemberIds.text(member.memberId()));
@@ -50,7 +52,8 @@ public final class LeadershipOnStop implements AutoCloseable {
             return;
         }
         try {
-            OptionalLong successor = succession.choose(0).get(limitNanos, TimeUnit.NANOSECONDS);
+            OptionalLong successor =
+                    successorFinder.choose(0).get(limitNanos, TimeUnit.NANOSECONDS);
             if (successor.isPresent()) {
                 handOver(self, successor.getAsLong());
             } else {

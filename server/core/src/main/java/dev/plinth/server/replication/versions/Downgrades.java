@@ -5,7 +5,7 @@ import dev.plinth.api.membershippb.DowngradeInfoSetRequest;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.cluster.Versions;
 import dev.plinth.server.state.result.RefusedException;
@@ -25,12 +25,12 @@ public final class Downgrades {
     private static final Pattern VERSION = Pattern.compile("(\\d{1,9})\\.(\\d{1,9})(\\.\\d{1,9})?");
 
     private final LocalMember member;
-    private final OwnProposals proposals;
+    private final InternalProposer proposals;
     private final Log log;
 
     public Downgrades(LocalMember member, Log log) {
         this.member = member;
-        this.proposals = new OwnProposals(member);
+        this.proposals = new InternalProposer(member);
         this.log = log;
     }
 

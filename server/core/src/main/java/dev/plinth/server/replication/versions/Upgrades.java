@@ -4,7 +4,7 @@ import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.membershippb.ClusterVersionSetRequest;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -33,8 +33,8 @@ public final class Upgrades {
     private static final Pattern VERSION = Pattern.compile("v?(\\d{1,9}\\.\\d{1,9})(\\.\\d{1,9})?");
 
     private final LocalMember member;
-    private final OwnProposals proposals;
-    private final MemberReleases.Ask highest;
+    private final InternalProposer proposals;
+    private final MemberVersionPoller.Ask highest;
     private final Executor background;
     private final Log log;
 
@@ -42,9 +42,10 @@ public final class Upgrades {
      * @param highest asks another member for the highest version that it can run as
      * @param background runs these requests
      */
-    public Upgrades(LocalMember member, MemberReleases.Ask highest, Executor background, Log log) {
+    public Upgrades(
+            LocalMember member, MemberVersionPoller.Ask highest, Executor background, Log log) {
         this.member = member;
-        this.proposals = new OwnProposals(member);
+        this.proposals = new InternalProposer(member);
         this.highest = highest;
         this.background = background;
         this.log = log;

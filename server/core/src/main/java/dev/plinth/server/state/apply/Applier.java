@@ -28,9 +28,9 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.key.PlainWrite;
 import dev.plinth.server.state.auth.AuthApplier;
+import dev.plinth.server.state.auth.AuthNames;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
-import dev.plinth.server.state.auth.Names;
 import dev.plinth.server.state.auth.RequestRights;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
@@ -82,7 +82,7 @@ public final class Applier {
     private final Waiters waiters;
     private final Runnable raiseNoSpace;
     private final Clock clock;
-    private final ResponseRoom room;
+    private final ResponseMemoryCheck room;
     private final TxnExecutor executor;
     private final AuthStore auth;
     private final AuthApplier authApplier;
@@ -91,7 +91,7 @@ public final class Applier {
     private final ApplyRecorder recorder;
     private final EntryReader entry = new EntryReader();
     private final PlainWrite plain = new PlainWrite();
-    private Addition addition = _ -> {};
+    private ExtensionChange extensionChange = _ -> {};
 
     /**
      * Creates the applier.
@@ -119,7 +119,7 @@ public final class Applier {
         this.waiters = waiters;
         this.raiseNoSpace = raiseNoSpace;
         this.clock = clock;
-        this.room = new ResponseRoom(bytes -> waiters.mayReturn(entry.requestId(), bytes));
+        this.room = new ResponseMemoryCheck(bytes -> waiters.mayReturn(entry.requestId(), bytes));
         this.executor =
                 new TxnExecutor(
                         lessor, new NamespaceCheck(store.quotas()), recorder.operations(), room);
@@ -136,8 +136,8 @@ public final class Applier {
     }
 
     /** Sets what applies additions, which have no effect otherwise. Only before the first entry. */
-    public void extendWith(Addition newAddition) {
-        addition = newAddition;
+    public void extendWith(ExtensionChange newExtensionChange) {
+        extensionChange = newExtensionChange;
     }
 
     /**
@@ -250,10 +250,11 @@ public final class Applier {
                             entry.parse(ClusterVersionSetRequest.parser()).getVer(), persist);
             case InternalRaftRequest.CLUSTER_MEMBER_ATTR_SET_FIELD_NUMBER -> {
                 var request =
-                        Names.parse(ClusterMemberAttrSetRequest.getDefaultInstance(), entry.body());
+                        AuthNames.parse(
+                                ClusterMemberAttrSetRequest.getDefaultInstance(), entry.body());
                 cluster.setMemberAttributes(
                         request.getMemberID(),
-                        Names.readable(request.getMemberAttributes().getName()),
+                        AuthNames.readable(request.getMemberAttributes().getName()),
                         request.getMemberAttributes().getClientUrlsList(),
                         persist);
             }
@@ -454,9 +455,9 @@ public final class Applier {
     }
 
     private ApplyResult alarm(AlarmRequest request) throws RefusedException {
-        ByteString added = entry.addition();
+        ByteString added = entry.extensionChange();
         if (added != null) {
-            addition.apply(added);
+            extensionChange.apply(added);
         }
         int type = request.getAlarmValue();
         AlarmResponse.Builder response = AlarmResponse.newBuilder();

@@ -31,7 +31,7 @@ public final class ApplyRecorder {
     private static final int FIELDS = 2048;
 
     private final Clock clock;
-    private final OthersWrites othersWrites = new OthersWrites();
+    private final RemoteWriteCounter othersWrites = new RemoteWriteCounter();
     private final long slowNanos;
     private final Log log;
     private final Labeled<Histogram> seconds;
@@ -107,7 +107,7 @@ public final class ApplyRecorder {
         return operations;
     }
 
-    public OthersWrites othersWrites() {
+    public RemoteWriteCounter othersWrites() {
         return othersWrites;
     }
 

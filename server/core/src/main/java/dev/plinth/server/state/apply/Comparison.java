@@ -25,7 +25,7 @@ final class Comparison {
 
     private Comparison() {}
 
-    static boolean holds(Compare compare, ReadView view, Checkpoint checkpoint) {
+    static boolean holds(Compare compare, ReadView view, CancellationCheck checkpoint) {
         checkpoint.pass();
         RangeQuery query = query(compare);
         RangeResult pairs = view.pieceWithin(query, RangeSize.PIECE_COPIED_BYTES);

@@ -12,7 +12,7 @@ import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.server.key.PlainWrite;
-import dev.plinth.server.state.auth.Names;
+import dev.plinth.server.state.auth.AuthNames;
 import java.io.IOException;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +44,7 @@ final class EntryReader {
     private int field;
     private int bodyOffset;
     private int bodyLength;
-    private @Nullable ByteString addition;
+    private @Nullable ByteString extensionChange;
 
     /**
      * Reads an entry.
@@ -57,7 +57,7 @@ final class EntryReader {
         username = "";
         authRevision = 0;
         field = 0;
-        addition = null;
+        extensionChange = null;
         long legacyId = 0;
         CodedInputStream in = CodedInputStream.newInstance(array, offset, length);
         try {
@@ -71,8 +71,8 @@ final class EntryReader {
                     int limit = in.pushLimit(in.readRawVarint32());
                     readHeader(in, offset);
                     in.popLimit(limit);
-                } else if (number == Addition.FIELD && delimited) {
-                    addition = in.readBytes();
+                } else if (number == ExtensionChange.FIELD && delimited) {
+                    extensionChange = in.readBytes();
                 } else if (delimited) {
                     field = number;
                     bodyLength = in.readRawVarint32();
@@ -116,7 +116,7 @@ final class EntryReader {
                     int length = in.readRawVarint32();
                     int begin = offset + in.getTotalBytesRead();
                     in.skipRawBytes(length);
-                    username = Names.decode(data, begin, length);
+                    username = AuthNames.decode(data, begin, length);
                 }
                 case RequestHeader.AUTH_REVISION_FIELD_NUMBER -> authRevision = in.readUInt64();
                 default -> in.skipField(tag);
@@ -152,9 +152,9 @@ final class EntryReader {
                         && write.readGuardedPut(data, bodyOffset, bodyLength);
     }
 
-    /** The content for an {@link Addition}; null if the entry has none. */
-    @Nullable ByteString addition() {
-        return addition;
+    /** The content for an {@link ExtensionChange}; null if the entry has none. */
+    @Nullable ByteString extensionChange() {
+        return extensionChange;
     }
 
     /** The array that contains the entry. */

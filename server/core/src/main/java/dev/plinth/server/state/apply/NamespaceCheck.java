@@ -44,7 +44,7 @@ public final class NamespaceCheck {
     }
 
     /** Checks a transaction, on the path that it takes on this view. */
-    public void check(TxnRequest request, ReadView view, Checkpoint checkpoint)
+    public void check(TxnRequest request, ReadView view, CancellationCheck checkpoint)
             throws RefusedException {
         if (!quotas.isEmpty()) {
             check(request, view, TxnPath.choose(request, view, checkpoint));

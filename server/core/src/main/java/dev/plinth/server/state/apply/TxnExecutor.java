@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Only the member that responds reads the pairs for the response. So a damaged page among them
  * must not change what a write does; see {@link #takeUnread}. Nor must a lack of memory for them;
- * see {@link ResponseRoom}.
+ * see {@link ResponseMemoryCheck}.
  *
  * <p>Writes run on the apply thread, reads on any thread.
  */
@@ -52,16 +52,19 @@ public final class TxnExecutor {
     /** Only for the apply thread. */
     private DatabaseException.@Nullable Corrupted unread;
 
-    private final ResponseRoom room;
+    private final ResponseMemoryCheck room;
     private BooleanSupplier showsLeases = () -> false;
 
     /** Creates an executor whose responses to writes may have any size. */
     public TxnExecutor(Lessor lessor, NamespaceCheck namespaces, OperationMetrics metrics) {
-        this(lessor, namespaces, metrics, new ResponseRoom(_ -> true));
+        this(lessor, namespaces, metrics, new ResponseMemoryCheck(_ -> true));
     }
 
     TxnExecutor(
-            Lessor lessor, NamespaceCheck namespaces, OperationMetrics metrics, ResponseRoom room) {
+            Lessor lessor,
+            NamespaceCheck namespaces,
+            OperationMetrics metrics,
+            ResponseMemoryCheck room) {
         this.room = room;
         this.lessor = lessor;
         this.namespaces = namespaces;
@@ -123,7 +126,7 @@ public final class TxnExecutor {
      */
     public ApplyResult.Done write(TxnRequest request, WriteView view, boolean isAwaited)
             throws RefusedException {
-        TxnPath path = checked(request, view, Checkpoint.NONE);
+        TxnPath path = checked(request, view, CancellationCheck.NONE);
         namespaces.check(request, view, path);
         ResponseBody body = ResponseBody.EMPTY;
         if (isAwaited) {
@@ -153,14 +156,14 @@ public final class TxnExecutor {
      * @throws dev.plinth.mvcc.error.MvccException if a range's revision was compacted or is in the
      *     future
      */
-    public ApplyResult.Done read(TxnRequest request, ReadView view, Checkpoint checkpoint)
+    public ApplyResult.Done read(TxnRequest request, ReadView view, CancellationCheck checkpoint)
             throws RefusedException {
         return new ApplyResult.Done(
                 view.revision(), ResponseBody.of(response(request, view, checkpoint)));
     }
 
     /** The same, as a message without a header. */
-    public TxnResponse response(TxnRequest request, ReadView view, Checkpoint checkpoint)
+    public TxnResponse response(TxnRequest request, ReadView view, CancellationCheck checkpoint)
             throws RefusedException {
         TxnPath path = checked(request, view, checkpoint);
         boolean succeeded = path.take();
@@ -194,7 +197,7 @@ public final class TxnExecutor {
     }
 
     /** A transaction that is refused has still read keys, which etcd counts. */
-    private TxnPath checked(TxnRequest request, ReadView view, Checkpoint checkpoint)
+    private TxnPath checked(TxnRequest request, ReadView view, CancellationCheck checkpoint)
             throws RefusedException {
         TxnPath path = TxnPath.choose(request, view, checkpoint);
         try {
@@ -208,7 +211,7 @@ public final class TxnExecutor {
     }
 
     /** Throws if the transaction would be rejected in this state. */
-    public void check(TxnRequest request, ReadView view, Checkpoint checkpoint)
+    public void check(TxnRequest request, ReadView view, CancellationCheck checkpoint)
             throws RefusedException {
         check(request, view, TxnPath.choose(request, view, checkpoint));
     }

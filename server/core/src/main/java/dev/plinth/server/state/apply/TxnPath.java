@@ -19,13 +19,13 @@ final class TxnPath {
 
     private TxnPath() {}
 
-    static TxnPath choose(TxnRequest request, ReadView view, Checkpoint checkpoint) {
+    static TxnPath choose(TxnRequest request, ReadView view, CancellationCheck checkpoint) {
         TxnPath path = new TxnPath();
         path.add(request, view, checkpoint);
         return path;
     }
 
-    private void add(TxnRequest request, ReadView view, Checkpoint checkpoint) {
+    private void add(TxnRequest request, ReadView view, CancellationCheck checkpoint) {
         boolean succeeded = compare(request, view, checkpoint);
         branches.add(succeeded);
         for (RequestOp op : branch(request, succeeded)) {
@@ -35,7 +35,7 @@ final class TxnPath {
         }
     }
 
-    private boolean compare(TxnRequest request, ReadView view, Checkpoint checkpoint) {
+    private boolean compare(TxnRequest request, ReadView view, CancellationCheck checkpoint) {
         for (Compare compare : request.getCompareList()) {
             lookups++;
             if (!Comparison.holds(compare, view, checkpoint)) {

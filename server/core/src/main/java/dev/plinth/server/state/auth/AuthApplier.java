@@ -1,7 +1,7 @@
 package dev.plinth.server.state.auth;
 
-import static dev.plinth.server.state.auth.Names.parse;
-import static dev.plinth.server.state.auth.Names.readable;
+import static dev.plinth.server.state.auth.AuthNames.parse;
+import static dev.plinth.server.state.auth.AuthNames.readable;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -206,8 +206,8 @@ public final class AuthApplier {
         if (store.state().users.containsKey(request.getName())) {
             throw RefusedException.of(EtcdError.USER_EXISTS);
         }
-        Names.checkLength(request.getName());
-        User.Builder user = User.newBuilder().setName(Names.bytes(request.getName()));
+        AuthNames.checkLength(request.getName());
+        User.Builder user = User.newBuilder().setName(AuthNames.bytes(request.getName()));
         user.setOptions(request.getOptions());
         if (!request.getOptions().getNoPassword()) {
             user.setPassword(hash(request.getPassword(), request.getHashedPassword()));
@@ -321,8 +321,8 @@ public final class AuthApplier {
         if (store.state().roles.containsKey(name)) {
             throw RefusedException.of(EtcdError.ROLE_EXISTS);
         }
-        Names.checkLength(name);
-        store.putRole(name, Role.newBuilder().setName(Names.bytes(name)).build());
+        AuthNames.checkLength(name);
+        store.putRole(name, Role.newBuilder().setName(AuthNames.bytes(name)).build());
     }
 
     private void deleteRole(String name) throws RefusedException {

@@ -1,6 +1,6 @@
 package dev.plinth.server.state.auth;
 
-import static dev.plinth.server.state.auth.Names.parse;
+import static dev.plinth.server.state.auth.AuthNames.parse;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;

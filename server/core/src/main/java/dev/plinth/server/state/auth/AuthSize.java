@@ -38,7 +38,7 @@ public final class AuthSize {
 
     /** Adds a stored role. Throws an {@link IllegalStateException} if it is damaged. */
     public void addRole(byte[] key, byte[] value) {
-        add(Names.decode(key, 0, key.length), AuthStore.role(value));
+        add(AuthNames.decode(key, 0, key.length), AuthStore.role(value));
     }
 
     /** Adds a stored user. Throws an {@link IllegalStateException} if it is damaged. */

@@ -59,7 +59,7 @@ final class AuthState {
             if (left != right) {
                 // Surrogates sort before U+E000 to U+FFFF in UTF-16, but after them in UTF-8.
                 return Character.isSurrogate(left) || Character.isSurrogate(right)
-                        ? Arrays.compareUnsigned(Names.encode(a), Names.encode(b))
+                        ? Arrays.compareUnsigned(AuthNames.encode(a), AuthNames.encode(b))
                         : Character.compare(left, right);
             }
         }

@@ -69,10 +69,10 @@ public final class AuthStore {
         TreeMap<String, Role> roles = new TreeMap<>(AuthState.NAMES);
         backend.forEach(
                 SchemaBucket.AUTH_USERS,
-                (key, value) -> users.put(Names.decode(key, 0, key.length), user(value)));
+                (key, value) -> users.put(AuthNames.decode(key, 0, key.length), user(value)));
         backend.forEach(
                 SchemaBucket.AUTH_ROLES,
-                (key, value) -> roles.put(Names.decode(key, 0, key.length), role(value)));
+                (key, value) -> roles.put(AuthNames.decode(key, 0, key.length), role(value)));
         return new AuthState(
                 enabled != null && enabled.length == 1 && enabled[0] == 1,
                 revision == null || revision.length != Long.BYTES
@@ -84,7 +84,7 @@ public final class AuthStore {
 
     static User user(byte[] value) {
         try {
-            return Names.parse(User.getDefaultInstance(), ByteString.copyFrom(value));
+            return AuthNames.parse(User.getDefaultInstance(), ByteString.copyFrom(value));
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("bucket authUsers holds a damaged user", e);
         }
@@ -250,10 +250,10 @@ public final class AuthStore {
         TreeMap<String, User> users = new TreeMap<>(state.users);
         if (user == null) {
             users.remove(name);
-            backend.delete(SchemaBucket.AUTH_USERS, Names.encode(name));
+            backend.delete(SchemaBucket.AUTH_USERS, AuthNames.encode(name));
         } else {
             users.put(name, user);
-            backend.put(SchemaBucket.AUTH_USERS, Names.encode(name), Names.encode(user));
+            backend.put(SchemaBucket.AUTH_USERS, AuthNames.encode(name), AuthNames.encode(user));
         }
         state = new AuthState(state.enabled, state.revision, users, state.roles);
         countChange();
@@ -262,7 +262,7 @@ public final class AuthStore {
     void putRole(String name, Role role) {
         TreeMap<String, Role> roles = new TreeMap<>(state.roles);
         roles.put(name, role);
-        backend.put(SchemaBucket.AUTH_ROLES, Names.encode(name), role.toByteArray());
+        backend.put(SchemaBucket.AUTH_ROLES, AuthNames.encode(name), role.toByteArray());
         state = new AuthState(state.enabled, state.revision, state.users, roles);
         countChange();
     }
@@ -271,13 +271,16 @@ public final class AuthStore {
     void removeRole(String name, UnaryOperator<User> withoutRole) {
         TreeMap<String, Role> roles = new TreeMap<>(state.roles);
         roles.remove(name);
-        backend.delete(SchemaBucket.AUTH_ROLES, Names.encode(name));
+        backend.delete(SchemaBucket.AUTH_ROLES, AuthNames.encode(name));
         TreeMap<String, User> users = new TreeMap<>(state.users);
         state.users.forEach((userName, user) -> {
             if (user.getRolesList().contains(name)) {
                 User changed = withoutRole.apply(user);
                 users.put(userName, changed);
-                backend.put(SchemaBucket.AUTH_USERS, Names.encode(userName), Names.encode(changed));
+                backend.put(
+                        SchemaBucket.AUTH_USERS,
+                        AuthNames.encode(userName),
+                        AuthNames.encode(changed));
             }
         });
         state = new AuthState(state.enabled, state.revision, users, roles);

@@ -6,7 +6,7 @@ import dev.plinth.server.observability.Buckets;
 import dev.plinth.server.observability.Gauge;
 import dev.plinth.server.observability.Histogram;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.timeline.Track;
+import dev.plinth.server.timeline.SpanRing;
 import dev.plinth.walio.io.Clock;
 
 /**
@@ -25,14 +25,14 @@ public final class CompactionTimer implements Agent {
 
     private final KeyValueStore store;
     private final Clock clock;
-    private final Track steps;
+    private final SpanRing steps;
     private final Histogram pauseMillis;
     private final Histogram indexPauseMillis;
     private final Histogram totalMillis;
     private final Gauge lastSeconds;
     private long startNanos = IDLE;
 
-    public CompactionTimer(KeyValueStore store, Clock clock, Track steps, Metrics metrics) {
+    public CompactionTimer(KeyValueStore store, Clock clock, SpanRing steps, Metrics metrics) {
         this.store = store;
         this.clock = clock;
         this.steps = steps;

@@ -51,7 +51,7 @@ public final class LogChecks {
      * @param hadDatabase whether the database existed before this start
      * @param allowsLostLog whether to accept a log that ends too early
      */
-    public void requireReach(FoundLog found, boolean hadDatabase, boolean allowsLostLog)
+    public void requireReach(OpenedLog found, boolean hadDatabase, boolean allowsLostLog)
             throws StartException {
         long held = backend.consistentIndex();
         if (!hadDatabase && found.snapshotIndex() > 0) {
@@ -102,7 +102,7 @@ public final class LogChecks {
      * The database must know the member that owns the log, as a current or a removed one. A new
      * database knows no members yet, and that of a new member may not have reached its addition.
      */
-    public void requireOwner(WalFiles files, FoundLog found, ClusterView members)
+    public void requireOwner(WalFiles files, OpenedLog found, ClusterView members)
             throws StartException {
         WalMetadata metadata = found.metadata();
         long id = metadata.memberId();

@@ -7,7 +7,7 @@ import dev.plinth.server.observability.Buckets;
 import dev.plinth.server.observability.Histogram;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.replication.consensus.SnapshotKeeper;
+import dev.plinth.server.replication.consensus.LogTruncator;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
@@ -36,7 +36,7 @@ import java.util.zip.CRC32C;
  * always complete. Each snapshot has a unique temporary name, which etcd ignores and the next start
  * deletes.
  */
-public final class SnapFiles implements SnapshotKeeper.SnapshotFiles {
+public final class SnapFiles implements LogTruncator.SnapshotFiles {
     private static final String SUFFIX = ".snap";
     private static final int CRC_TAG = 0x08;
     private static final int DATA_TAG = 0x12;

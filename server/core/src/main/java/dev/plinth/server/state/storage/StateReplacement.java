@@ -29,7 +29,7 @@ public final class StateReplacement implements SnapshotInstaller {
             AlarmStore alarms,
             AuthStore auth,
             Membership membership,
-            StorageVersionKeeper storageVersion) {}
+            StorageVersionMonitor storageVersion) {}
 
     private final BackendSlot slot;
     private final BackendOpener opener;

@@ -19,7 +19,7 @@ public final class V2Check {
     private V2Check() {}
 
     /** Refuses the start if the member would destroy such data. */
-    public static void run(V2Data v2, Disk disk, Path snapshots, FoundLog found)
+    public static void run(V2Data v2, Disk disk, Path snapshots, OpenedLog found)
             throws StartException {
         try {
             checkLastSnapshot(v2, disk, snapshots, found.snapshotIndex());

@@ -61,7 +61,7 @@ public final class WalFiles {
     }
 
     /** Creates the log of a member that joins a cluster. */
-    public FoundLog create(WalMetadata metadata) throws StartException {
+    public OpenedLog create(WalMetadata metadata) throws StartException {
         return create(metadata, WriteAheadLog::create);
     }
 
@@ -69,7 +69,7 @@ public final class WalFiles {
      * Creates the log of a member of a new cluster. It only exists once it contains the founders:
      * without them, a restarted member would wait for a leader forever.
      */
-    public FoundLog createForFounder(WalMetadata metadata) throws StartException {
+    public OpenedLog createForFounder(WalMetadata metadata) throws StartException {
         return create(metadata, WriteAheadLog::createAtFirstCommit);
     }
 
@@ -79,12 +79,12 @@ public final class WalFiles {
                 throws IOException;
     }
 
-    private FoundLog create(WalMetadata metadata, Creation creation) throws StartException {
+    private OpenedLog create(WalMetadata metadata, Creation creation) throws StartException {
         try {
             WriteAheadLog wal =
                     creation.create(disk, clock, dir.wal(), metadata.encode(), options());
             tellWritePath(wal);
-            return new FoundLog(
+            return new OpenedLog(
                     new WalEntryLog(wal, form),
                     metadata,
                     0,
@@ -112,7 +112,7 @@ public final class WalFiles {
         return mark.index();
     }
 
-    LoggedMembers membersUpTo(long index, FoundLog found) throws StartException {
+    LoggedMembers membersUpTo(long index, OpenedLog found) throws StartException {
         try {
             return LoggedMembers.upTo(index, lastMark(), found.entries());
         } catch (RaftDecodeException e) {
@@ -135,7 +135,7 @@ public final class WalFiles {
      *
      * @param requiredIndex the last entry in the database, which the log must reach
      */
-    public FoundLog open(long requiredIndex) throws StartException {
+    public OpenedLog open(long requiredIndex) throws StartException {
         return open(requiredIndex, null);
     }
 
@@ -144,7 +144,7 @@ public final class WalFiles {
      *
      * @param closed what the process that has just closed the log says about it, if there is one
      */
-    public FoundLog open(long requiredIndex, @Nullable ClosedLog closed) throws StartException {
+    public OpenedLog open(long requiredIndex, @Nullable ClosedLog closed) throws StartException {
         try {
             WriteAheadLog wal =
                     openWal(config.storage().allowsLostLog() ? 0 : requiredIndex, closed);
@@ -152,7 +152,7 @@ public final class WalFiles {
             try {
                 tellWritePath(wal);
                 repeatMark(wal, from);
-                FoundLog found = found(wal, from);
+                OpenedLog found = found(wal, from);
                 wal.forgetReplay();
                 return found;
             } catch (IOException | RaftDecodeException | StartException | RuntimeException e) {
@@ -212,7 +212,7 @@ public final class WalFiles {
         }
     }
 
-    private FoundLog found(WriteAheadLog wal, SnapshotMark from)
+    private OpenedLog found(WriteAheadLog wal, SnapshotMark from)
             throws RaftDecodeException, StartException {
         Replay replay = wal.replay();
         List<Entry> entries = new ArrayList<>(replay.entries().size());
@@ -223,7 +223,7 @@ public final class WalFiles {
                 replay.state()
                         .map(s -> new HardState(s.term(), s.vote(), s.commit()))
                         .orElse(HardState.EMPTY);
-        return new FoundLog(
+        return new OpenedLog(
                 new WalEntryLog(wal, form),
                 WalMetadata.decode(wal.metadata()),
                 from.index(),

@@ -17,7 +17,7 @@ import dev.plinth.raft.WireForm;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.discovery.DnsNameService;
 import dev.plinth.server.boot.formation.ClusterPlan;
-import dev.plinth.server.boot.formation.Founders;
+import dev.plinth.server.boot.formation.InitialMembers;
 import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.RunningParts;
@@ -101,7 +101,8 @@ class EngineOpenerTest {
     void firstStartNamesTheV2FeatureThatItLacks(String flag, String feature) {
         ServerConfig asked = WholeMember.config(List.of(flag));
         assertThatThrownBy(() ->
-                        new Founders(asked, DnsNameService.ofSystem(), Routes.DIRECT, log).found())
+                        new InitialMembers(asked, DnsNameService.ofSystem(), Routes.DIRECT, log)
+                                .found())
                 .hasMessageContaining(feature + ", which Plinth does not have; use ");
     }
 

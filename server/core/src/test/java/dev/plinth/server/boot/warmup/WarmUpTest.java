@@ -86,7 +86,7 @@ class WarmUpTest {
         warmUp.memberStarts();
         warmUp.beforeServing();
         assertThat(logged()).contains("\"outcome\":\"complete\"");
-        assertThat(warmUp.warmth().isWarm()).isFalse();
+        assertThat(warmUp.warmUpState().isWarm()).isFalse();
         warmUp.memberRuns(true);
         awaitWarm(warmUp);
         assertThat(calls).extracting(Call::name).containsExactly("first", "alone");
@@ -128,7 +128,7 @@ class WarmUpTest {
         WarmUp warmUp = warmUp(BOTH, FOREVER);
         released.countDown();
         warmUp.runToEnd(FOREVER);
-        assertThat(warmUp.warmth().isWarm()).isTrue();
+        assertThat(warmUp.warmUpState().isWarm()).isTrue();
         warmUp.memberStarts();
         warmUp.beforeServing();
         warmUp.memberRuns(true);
@@ -137,10 +137,10 @@ class WarmUpTest {
 
     @Test
     void withoutTheFlagTheProcessIsWarmAtOnce() throws Exception {
-        assertThat(warmUp(WarmUp.Plan.of(config(), 2000, false), FOREVER).warmth().isWarm())
+        assertThat(warmUp(WarmUp.Plan.of(config(), 2000, false), FOREVER).warmUpState().isWarm())
                 .isFalse();
         WarmUp off = warmUp(WarmUp.Plan.of(config("--warm-up=false"), 2000, false), FOREVER);
-        assertThat(off.warmth().isWarm()).isTrue();
+        assertThat(off.warmUpState().isWarm()).isTrue();
         off.runToEnd(FOREVER);
         off.memberStarts();
         off.beforeServing();
@@ -179,7 +179,7 @@ class WarmUpTest {
 
     private static void awaitWarm(WarmUp warmUp) throws InterruptedException {
         CountDownLatch warm = new CountDownLatch(1);
-        warmUp.warmth().whenWarm(warm::countDown);
+        warmUp.warmUpState().whenWarm(warm::countDown);
         warm.await();
     }
 

@@ -24,7 +24,7 @@ import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.memory.Allowance;
 import dev.plinth.server.memory.MemoryShare.Kind;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.MethodDescriptor;
@@ -139,9 +139,9 @@ final class CancelledCallsTest {
     }
 
     private void endBarriers(boolean hasLeader) {
-        List<Barrier> waiting = List.copyOf(around.member.late);
+        List<BarrierCallback> waiting = List.copyOf(around.member.late);
         around.member.late.clear();
-        waiting.forEach(hasLeader ? Barrier::passed : barrier -> barrier.failed(timeout));
+        waiting.forEach(hasLeader ? BarrierCallback::passed : barrier -> barrier.failed(timeout));
     }
 
     private void assertNothingIsCharged() {

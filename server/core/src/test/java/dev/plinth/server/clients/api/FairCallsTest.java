@@ -34,8 +34,8 @@ import dev.plinth.server.clients.http.Exchange;
 import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.fair.RateLimitSyntax;
+import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.observability.TextForm;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
@@ -196,7 +196,7 @@ final class FairCallsTest {
         var _ = put(polite, "k", 1);
         assertThat(around.member.proposals).hasSize(FLOOD + 2);
         assertThat(pool).isEmpty();
-        assertThat(TextForm.PROMETHEUS.write(around.metrics))
+        assertThat(ExpositionFormat.PROMETHEUS.write(around.metrics))
                 .contains("plinth_fairness_waiting_calls{keyspace=\"shop\",user=\"hog\"} 2");
         finishAll();
         assertThat(List.of(second, grant)).allMatch(call -> call.end().isOk());

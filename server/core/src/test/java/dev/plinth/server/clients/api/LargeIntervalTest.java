@@ -14,7 +14,7 @@ import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.state.apply.Checkpoint;
+import dev.plinth.server.state.apply.CancellationCheck;
 import dev.plinth.server.state.apply.RangeBody;
 import dev.plinth.server.state.apply.RangeQueries;
 import dev.plinth.server.state.apply.RangeSize;
@@ -61,7 +61,9 @@ final class LargeIntervalTest {
         RequestOp.Builder op = RequestOp.newBuilder().setRequestRange(range);
         return new ResponseSizes(_ -> false, Long.MAX_VALUE)
                 .responseBytes(
-                        TxnRequest.newBuilder().addSuccess(op).build(), view, Checkpoint.NONE);
+                        TxnRequest.newBuilder().addSuccess(op).build(),
+                        view,
+                        CancellationCheck.NONE);
     }
 
     @Test
@@ -84,7 +86,9 @@ final class LargeIntervalTest {
         var delete = DeleteRangeRequest.newBuilder().setKey(FROM).setRangeEnd(END).setPrevKv(true);
         RequestOp op = RequestOp.newBuilder().setRequestDeleteRange(delete).build();
         TxnRequest twice = TxnRequest.newBuilder().addSuccess(op).addSuccess(op).build();
-        assertThat(new ResponseSizes(_ -> false, KEYS).responseBytes(twice, view, Checkpoint.NONE))
+        assertThat(
+                        new ResponseSizes(_ -> false, KEYS)
+                                .responseBytes(twice, view, CancellationCheck.NONE))
                 .isEqualTo(KEYS * 256L);
     }
 
@@ -122,6 +126,6 @@ final class LargeIntervalTest {
     private boolean allAreOlderThan(long revision) throws RefusedException {
         TxnRequest txn = ServiceSurroundings.allOlderThan(FROM, END, revision);
         // The response of a failed transaction without operations is empty.
-        return around.newTxnExecutor().read(txn, view, Checkpoint.NONE).body().size() > 0;
+        return around.newTxnExecutor().read(txn, view, CancellationCheck.NONE).body().size() > 0;
     }
 }

@@ -16,7 +16,7 @@ import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.testing.FakeMember;
@@ -62,7 +62,7 @@ final class LateTokenTest {
 
     private void applyTheRest() {
         assertThat(member.late).hasSize(1);
-        member.late.forEach(Barrier::passed);
+        member.late.forEach(BarrierCallback::passed);
     }
 
     @Test

@@ -15,7 +15,7 @@ import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.rpc.Headers;
-import dev.plinth.server.state.apply.Checkpoint;
+import dev.plinth.server.state.apply.CancellationCheck;
 import dev.plinth.server.state.apply.RangeQueries;
 import dev.plinth.server.state.apply.RangeSize;
 import dev.plinth.server.state.result.RefusedException;
@@ -115,7 +115,7 @@ final class LongKeyRangesTest {
         var txn = TxnRequest.newBuilder().addSuccess(RequestOp.newBuilder().setRequestRange(last));
         assertThat(
                         new ResponseSizes(_ -> false, Long.MAX_VALUE)
-                                .responseBytes(txn.build(), view, Checkpoint.NONE))
+                                .responseBytes(txn.build(), view, CancellationCheck.NONE))
                 .isGreaterThan(LONG_KEYS * LONG_BYTES);
     }
 
@@ -147,7 +147,10 @@ final class LongKeyRangesTest {
     void compareSeesTheLastKey(long revision, boolean holds) throws RefusedException {
         TxnRequest txn = ServiceSurroundings.allOlderThan(FROM, END, revision);
 
-        assertThat(around.newTxnExecutor().response(txn, view, Checkpoint.NONE).getSucceeded())
+        assertThat(
+                        around.newTxnExecutor()
+                                .response(txn, view, CancellationCheck.NONE)
+                                .getSucceeded())
                 .isEqualTo(holds);
     }
 }

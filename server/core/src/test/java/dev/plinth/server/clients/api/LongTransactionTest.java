@@ -20,7 +20,7 @@ import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.rpc.Headers;
-import dev.plinth.server.state.apply.Checkpoint;
+import dev.plinth.server.state.apply.CancellationCheck;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
 import java.lang.management.ManagementFactory;
@@ -263,7 +263,9 @@ final class LongTransactionTest {
                         .setValue(ByteString.copyFrom(operand));
         try (ReadView view = around.store.read()) {
             TxnRequest txn = TxnRequest.newBuilder().addCompare(compare).build();
-            return around.newTxnExecutor().response(txn, view, Checkpoint.NONE).getSucceeded();
+            return around.newTxnExecutor()
+                    .response(txn, view, CancellationCheck.NONE)
+                    .getSucceeded();
         }
     }
 

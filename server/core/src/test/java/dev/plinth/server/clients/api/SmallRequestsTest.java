@@ -27,7 +27,7 @@ import dev.plinth.server.replication.proposals.WaitRegistry;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.apply.Applier;
 import dev.plinth.server.state.apply.BackendQuota;
-import dev.plinth.server.state.apply.Checkpoint;
+import dev.plinth.server.state.apply.CancellationCheck;
 import dev.plinth.server.state.auth.AuthApplier;
 import io.grpc.Status;
 import java.nio.file.Path;
@@ -121,7 +121,7 @@ final class SmallRequestsTest {
         TxnRequest txn = repeated(1, range).addSuccess(0, put("k0", VALUE_BYTES)).build();
         try (ReadView view = around.store.read()) {
             return new ResponseSizes(_ -> false, Long.MAX_VALUE)
-                    .responseBytes(txn, view, Checkpoint.NONE);
+                    .responseBytes(txn, view, CancellationCheck.NONE);
         }
     }
 

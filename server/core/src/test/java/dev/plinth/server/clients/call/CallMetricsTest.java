@@ -7,8 +7,8 @@ import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.server.clients.api.CallMetrics;
 import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.observability.TextForm;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.testing.TestClock;
@@ -44,7 +44,7 @@ class CallMetricsTest {
     void readersSeeTheZerosOfAMethodThatWasNeverCalled() {
         var _ = calls.of(WatchGrpc.getWatchMethod());
 
-        assertThat(TextForm.PROMETHEUS.write(metrics))
+        assertThat(ExpositionFormat.PROMETHEUS.write(metrics))
                 .containsPattern("grpc_server_started_total.*Watch.* 0\n")
                 .containsPattern("grpc_server_handled_total.*\"DataLoss\".*Watch.* 0\n");
     }
@@ -70,10 +70,10 @@ class CallMetricsTest {
                         InsightCalls.DU.toBuilder()
                                 .setFullMethodName("plinth.Keyspaces/Report")
                                 .build());
-        assertThat(TextForm.PROMETHEUS.write(metrics)).doesNotContain("Report");
+        assertThat(ExpositionFormat.PROMETHEUS.write(metrics)).doesNotContain("Report");
         meter.started(Headers.NONE).ended(Status.OK);
         meter.started(Headers.NONE).ended(Status.OK);
-        assertThat(TextForm.PROMETHEUS.write(metrics))
+        assertThat(ExpositionFormat.PROMETHEUS.write(metrics))
                 .containsPattern("grpc_server_handled_total.*\"OK\".*Report.* 2\n");
     }
 }

@@ -16,7 +16,7 @@ import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.server.clients.api.InsightCalls;
-import dev.plinth.server.clients.encoding.Pace;
+import dev.plinth.server.clients.encoding.ResponsePacer;
 import dev.plinth.server.clients.gateway.Routes;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 class JsonResponsesTest {
     private static final int DEPTH_MAX = 5;
-    private static final Pace AT_ONCE = () -> true;
+    private static final ResponsePacer AT_ONCE = () -> true;
 
     private final JsonShape.Shapes shapes = new JsonShape.Shapes();
 

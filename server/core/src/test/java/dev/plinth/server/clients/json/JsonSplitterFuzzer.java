@@ -45,7 +45,7 @@ public final class JsonSplitterFuzzer {
         byte[] bytes = body.getBytes(UTF_8);
         int read = 0;
         for (String document : split(bytes, bytes.length, Integer.MAX_VALUE).documents()) {
-            Message usual = UsualRequestReader.read(document.getBytes(UTF_8), prototype);
+            Message usual = FastRequestReader.read(document.getBytes(UTF_8), prototype);
             if (usual != null) {
                 read++;
                 try {

@@ -89,7 +89,8 @@ class JsonSplitterTest {
             for (int at = 0; at < 20; at++) {
                 byte[] text = "x".repeat(20).getBytes(UTF_8);
                 text[at] = (byte) value;
-                assertThat(PlainText.end(text, 0, text.length)).isEqualTo(isSpecial ? at : 20);
+                assertThat(JsonStringScanner.end(text, 0, text.length))
+                        .isEqualTo(isSpecial ? at : 20);
             }
         }
     }

@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.consensus;
 
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.peers.Sizes;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -50,7 +50,7 @@ public class AppliedIndexLincheckTest {
                 index,
                 NEVER,
                 EtcdError.TIMEOUT,
-                new Barrier() {
+                new BarrierCallback() {
                     @Override
                     public void passed() {
                         ends.incrementAndGet();

@@ -9,7 +9,7 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.result.ApplyResult;
@@ -36,7 +36,7 @@ class ConsensusTest {
         return new OneMember(dir.resolve("db"), log, members, drivesWorkers);
     }
 
-    private static final class Recorder implements Barrier {
+    private static final class Recorder implements BarrierCallback {
         private final List<String> calls = new ArrayList<>();
 
         @Override

@@ -6,7 +6,7 @@ import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberJson;
@@ -42,7 +42,7 @@ final class MemberCluster implements AutoCloseable {
     }
 
     /** The outcome of a read. */
-    static final class Read implements Barrier {
+    static final class Read implements BarrierCallback {
         String outcome = "open";
 
         @Override

@@ -194,7 +194,7 @@ public final class OneMember implements AutoCloseable {
                                     drivesWorkers,
                                     Allowance.of(WAITING_BYTES),
                                     Allowance.of(BACKLOG_BYTES),
-                                    new SnapshotKeeper.Settings(
+                                    new LogTruncator.Settings(
                                             localId,
                                             10,
                                             5,

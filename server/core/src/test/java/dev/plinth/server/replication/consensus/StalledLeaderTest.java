@@ -7,7 +7,7 @@ import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.state.result.RefusedException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -66,7 +66,7 @@ final class StalledLeaderTest {
         member.consensus
                 .member()
                 .ensureLeadership(
-                        new Barrier() {
+                        new BarrierCallback() {
                             @Override
                             public void passed() {
                                 responses.add("passed");

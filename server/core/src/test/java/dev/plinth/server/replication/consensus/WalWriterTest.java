@@ -14,7 +14,7 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
-import dev.plinth.server.timeline.Track;
+import dev.plinth.server.timeline.SpanRing;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
@@ -37,7 +37,7 @@ class WalWriterTest {
                     new MemoryStorage(),
                     HardState.EMPTY,
                     new OneMember.ManualClock(),
-                    new Track(0),
+                    new SpanRing(0),
                     (_, _) -> {},
                     _ -> {});
 
@@ -150,7 +150,7 @@ class WalWriterTest {
                         storage,
                         new HardState(2, 0, 7),
                         new OneMember.ManualClock(),
-                        new Track(0),
+                        new SpanRing(0),
                         (_, _) -> {},
                         _ -> {});
         restarted.append(append().entries(List.of(entry(1))).build());

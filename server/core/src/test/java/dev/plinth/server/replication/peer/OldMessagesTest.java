@@ -276,8 +276,8 @@ final class OldMessagesTest {
                         new Connector(Routes.DIRECT, Sockets.ofSelector(10_000), null),
                         null,
                         timeouts);
-        PeerSurroundings surroundings =
-                new PeerSurroundings(
+        PeerContext peerContext =
+                new PeerContext(
                         new PeerIdentity(
                                 LOCAL,
                                 9,
@@ -296,15 +296,15 @@ final class OldMessagesTest {
                         new NetworkMetrics(new Metrics()),
                         TestClock.ofNanos(clock::get),
                         QUIET);
-        PeerMetrics metrics = new PeerMetrics(surroundings.metrics(), LOCAL, PEER);
+        PeerMetrics metrics = new PeerMetrics(peerContext.metrics(), LOCAL, PEER);
         return new StreamReader(
                 PEER,
                 StreamKind.MESSAGE,
                 new UrlPicker(Stream.of(ports).map(port -> "http://127.0.0.1:" + port).toList()),
                 new PeerStatus(PEER, metrics, TestClock.ofNanos(clock::get), QUIET),
-                surroundings,
+                peerContext,
                 metrics,
-                new MessageGate(LOCAL, QUIET),
+                new MessageFilter(LOCAL, QUIET),
                 loops.next(),
                 () -> {});
     }

@@ -241,8 +241,8 @@ class SnapshotTransferTest {
                         null,
                         null));
         Line line = new Line(port, cuts);
-        PeerSurroundings surroundings =
-                new PeerSurroundings(
+        PeerContext peerContext =
+                new PeerContext(
                         identity(SENDER),
                         dialer(),
                         new PeerHttp(dialer()),
@@ -251,13 +251,13 @@ class SnapshotTransferTest {
                         new NetworkMetrics(new Metrics()),
                         new SystemClock(),
                         QUIET);
-        PeerMetrics metrics = new PeerMetrics(surroundings.metrics(), SENDER, RECEIVER);
+        PeerMetrics metrics = new PeerMetrics(peerContext.metrics(), SENDER, RECEIVER);
         SnapshotSender sender =
                 new SnapshotSender(
                         RECEIVER,
                         new UrlPicker(List.of(line.url())),
                         new PeerStatus(RECEIVER, metrics, new SystemClock(), QUIET),
-                        surroundings,
+                        peerContext,
                         metrics);
         assertThat(sender.offer(Message.of(MessageType.SNAP).from(SENDER).to(RECEIVER).build()))
                 .isTrue();

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.raft.Message;
 import dev.plinth.raft.WireForm;
-import dev.plinth.server.lifecycle.Warmth;
+import dev.plinth.server.lifecycle.WarmUpState;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.peer.codec.StreamKind;
@@ -49,17 +49,18 @@ final class WarmthNoticeTest {
 
     @Test
     void memberIsColdFromItsNoticeUntilItIsWarmOrAnotherProcessResponds() throws Exception {
-        Warmth warmth = Warmth.cold();
+        WarmUpState warmUpState = WarmUpState.cold();
         try (ServerSocket silent = listen();
                 ServerSocket address = listen();
-                NettyPeerTransport writer = transport(WRITER, warmth, READER, silent);
-                NettyPeerTransport reader = transport(READER, Warmth.warm(), WRITER, address)) {
+                NettyPeerTransport writer = transport(WRITER, warmUpState, READER, silent);
+                NettyPeerTransport reader =
+                        transport(READER, WarmUpState.warm(), WRITER, address)) {
             EmbeddedChannel written = new EmbeddedChannel(new HttpServerCodec());
             written.freezeTime();
             writer.attach(READER, StreamKind.MESSAGE, written);
             byte[] cold = take(written);
             assertThat(writer.isCold(WRITER)).isTrue();
-            warmth.markWarm();
+            warmUpState.markWarm();
             byte[] warm = take(written);
             assertThat(writer.isCold(WRITER)).isFalse();
 
@@ -119,7 +120,8 @@ final class WarmthNoticeTest {
         }
     }
 
-    private NettyPeerTransport transport(long id, Warmth warmth, long otherId, ServerSocket other) {
+    private NettyPeerTransport transport(
+            long id, WarmUpState warmUpState, long otherId, ServerSocket other) {
         NettyPeerTransport made =
                 new NettyPeerTransport(
                         new PeerIdentity(id, 9, "3.7.1", WireForm.V3_7, List::of),
@@ -135,7 +137,7 @@ final class WarmthNoticeTest {
                         // The reader would close a stream that a slow test leaves silent.
                         TestClock.STOPPED,
                         QuietLog.create());
-        made.announce(warmth);
+        made.announce(warmUpState);
         List<String> urls = List.of("http://127.0.0.1:" + other.getLocalPort());
         made.join(List.of(new ClusterMember(otherId, "m", urls, List.of(), false)));
         return made;

@@ -10,12 +10,12 @@ class VersionsTest {
     @Test
     void roundReturnsTheLowestVersionOfAllMembers() {
         List<String> releases = List.of("3.7.1", "3.6.14", "3.10.0-rc.1");
-        assertThat(new MemberReleases.Round(2, 0, releases, true).lowest()).isEqualTo("3.6.0");
-        assertThat(new MemberReleases.Round(2, 0, releases, false).lowest()).isNull();
-        assertThat(new MemberReleases.Round(2, 0, releases, true).areAll("3.6.0")).isFalse();
+        assertThat(new MemberVersionPoller.Round(2, 0, releases, true).lowest()).isEqualTo("3.6.0");
+        assertThat(new MemberVersionPoller.Round(2, 0, releases, false).lowest()).isNull();
+        assertThat(new MemberVersionPoller.Round(2, 0, releases, true).areAll("3.6.0")).isFalse();
         List<String> down = List.of("3.6.0", "3.6.14");
-        assertThat(new MemberReleases.Round(2, 0, down, true).areAll("3.6.0")).isTrue();
-        assertThat(new MemberReleases.Round(2, 0, down, false).areAll("3.6.0")).isFalse();
+        assertThat(new MemberVersionPoller.Round(2, 0, down, true).areAll("3.6.0")).isTrue();
+        assertThat(new MemberVersionPoller.Round(2, 0, down, false).areAll("3.6.0")).isFalse();
     }
 
     @Test

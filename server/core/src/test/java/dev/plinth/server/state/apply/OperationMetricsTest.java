@@ -97,7 +97,7 @@ class OperationMetricsTest {
     })
     void readTxnIsOneStep(String request, String expected) throws Exception {
         try (ReadView view = store.read()) {
-            executor.read(txn(request), view, Checkpoint.NONE);
+            executor.read(txn(request), view, CancellationCheck.NONE);
         }
         assertThat(counts()).isEqualTo(expected);
     }

@@ -148,13 +148,13 @@ final class RawNamesTest {
     @ValueSource(strings = {"", "61", "ff", "61ff62", "c3a9ff", "efbfbdff", "eda080", "f09f9880c3"})
     void everyNameIsDecodedReversibly(String hex) {
         byte[] name = HEX.parseHex(hex);
-        assertThat(Names.encode(Names.decode(name, 0, name.length))).isEqualTo(name);
+        assertThat(AuthNames.encode(AuthNames.decode(name, 0, name.length))).isEqualTo(name);
     }
 
     @Test
     void namesAreSortedByTheirBytes() {
         byte[] broken = HEX.parseHex("80");
-        assertThat(AuthState.NAMES.compare(Names.decode(broken, 0, 1), "é")).isNegative();
+        assertThat(AuthState.NAMES.compare(AuthNames.decode(broken, 0, 1), "é")).isNegative();
         assertThat(AuthState.NAMES.compare("\uFFFD", "😀")).isNegative();
     }
 
@@ -162,6 +162,6 @@ final class RawNamesTest {
     void usersWithReadableNamesAreStoredAsBefore() {
         User user =
                 User.newBuilder().setName(ByteString.copyFrom("é", UTF_8)).addRoles("é").build();
-        assertThat(Names.encode(user)).isEqualTo(user.toByteArray());
+        assertThat(AuthNames.encode(user)).isEqualTo(user.toByteArray());
     }
 }

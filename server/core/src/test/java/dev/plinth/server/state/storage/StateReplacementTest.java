@@ -114,7 +114,7 @@ final class StateReplacementTest {
                                             new SimpleTokens(1, clock, random),
                                             new Passwords(4, random, Runnable::run)),
                                     membership,
-                                    new StorageVersionKeeper(
+                                    new StorageVersionMonitor(
                                             slot, membership, CompatVersion.V3_7, log.log())),
                             background::add,
                             log.log())

@@ -1,8 +1,8 @@
 package dev.plinth.server.diagnostics.latency;
 
+import dev.plinth.server.timeline.SpanRing;
+import dev.plinth.server.timeline.SpanRing.Span;
 import dev.plinth.server.timeline.Timeline;
-import dev.plinth.server.timeline.Track;
-import dev.plinth.server.timeline.Track.Span;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.EnumMap;
@@ -43,10 +43,10 @@ final class Overlaps {
 
     private static final int TRACK_BITS = 8;
 
-    private final Map<Activity, Track> tracks = new EnumMap<>(Activity.class);
+    private final Map<Activity, SpanRing> tracks = new EnumMap<>(Activity.class);
 
     /** Like {@link Timeline#lateTicks}, which a member that is alone does not have. */
-    final Track lateTurns = new Track(TRACK_BITS);
+    final SpanRing lateTurns = new SpanRing(TRACK_BITS);
 
     Overlaps(Timeline line) {
         tracks.put(Activity.STALL, line.lateTicks());
@@ -55,12 +55,12 @@ final class Overlaps {
         tracks.put(Activity.FILLING, line.filling());
         tracks.put(Activity.COMPACTION, line.compaction());
         for (Activity activity : Activity.values()) {
-            tracks.putIfAbsent(activity, new Track(TRACK_BITS));
+            tracks.putIfAbsent(activity, new SpanRing(TRACK_BITS));
         }
     }
 
     /** For a sampled activity, a span is the time between two samples, with its sum as value. */
-    Track track(Activity activity) {
+    SpanRing track(Activity activity) {
         return Objects.requireNonNull(tracks.get(activity));
     }
 
@@ -127,7 +127,7 @@ final class Overlaps {
     }
 
     private boolean isStalled(Stages call, long enoughNanos) {
-        for (Track timer : List.of(track(Activity.STALL), lateTurns)) {
+        for (SpanRing timer : List.of(track(Activity.STALL), lateTurns)) {
             for (Span late : timer.between(call.startNanos, call.endNanos)) {
                 long seen = late.nanosWithin(call.startNanos, call.endNanos);
                 long unseen = seen < STALL_NANOS ? 0 : late.value();

@@ -2,7 +2,7 @@ package dev.plinth.server.diagnostics.latency;
 
 import com.sun.management.GarbageCollectorMXBean;
 import com.sun.management.GcInfo;
-import dev.plinth.server.timeline.Track.Span;
+import dev.plinth.server.timeline.SpanRing.Span;
 import dev.plinth.walio.io.Clock;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;

@@ -2,7 +2,7 @@ package dev.plinth.server.diagnostics.latency;
 
 import dev.plinth.server.diagnostics.latency.Overlaps.Verdict;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.timeline.CallRecord;
+import dev.plinth.server.timeline.SlowCallRecorder;
 import dev.plinth.server.timeline.Timeline;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
@@ -20,7 +20,7 @@ import java.util.concurrent.locks.ReentrantLock;
  * stages looked up, after its response, while the time line still has them. The rest is done once a
  * second, in {@link #turn}. A thread that serves calls never waits for the lock.
  */
-public final class SlowCallRecord implements CallRecord {
+public final class SlowCallRecord implements SlowCallRecorder {
     /** The pause between two turns. */
     public static final long TURN_NANOS = 1_000_000_000L;
 

@@ -1,8 +1,8 @@
 package dev.plinth.server.diagnostics.latency;
 
+import dev.plinth.server.timeline.SpanRing;
+import dev.plinth.server.timeline.SpanRing.Span;
 import dev.plinth.server.timeline.Timeline;
-import dev.plinth.server.timeline.Track;
-import dev.plinth.server.timeline.Track.Span;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +30,7 @@ final class Stages {
         this.reachedNanos = startNanos;
     }
 
-    /** Call this as the call ends. The times are those of a {@code CallRecord}. */
+    /** Call this as the call ends. The times are those of a {@code SlowCallRecorder}. */
     static Stages of(Timeline line, long start, long begun, long found, long end, boolean isOk) {
         Stages stages = new Stages(start, end);
         if (found != 0) {
@@ -76,7 +76,7 @@ final class Stages {
 
     private void write(Timeline line, long proposed, boolean isOk) {
         until(proposed, Cause.ADMISSION);
-        for (Track track :
+        for (SpanRing track :
                 List.of(
                         line.appended(),
                         line.received(),
@@ -133,7 +133,7 @@ final class Stages {
         return false;
     }
 
-    private @Nullable Span first(Track track, long fromNanos, long index) {
+    private @Nullable Span first(SpanRing track, long fromNanos, long index) {
         for (Span span : track.between(fromNanos, endNanos)) {
             if (span.value() >= index) {
                 return span;

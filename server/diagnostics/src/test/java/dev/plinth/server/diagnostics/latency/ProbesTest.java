@@ -2,8 +2,8 @@ package dev.plinth.server.diagnostics.latency;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.timeline.SpanRing.Span;
 import dev.plinth.server.timeline.Timeline;
-import dev.plinth.server.timeline.Track.Span;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;

@@ -8,7 +8,7 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.peer.NetworkMetrics;
-import dev.plinth.server.replication.peer.PeerSurroundings;
+import dev.plinth.server.replication.peer.PeerContext;
 import dev.plinth.server.replication.peer.SnapshotSender;
 import dev.plinth.server.replication.peer.SnapshotTransfers;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
@@ -63,7 +63,7 @@ final class AttachedReplica
     private final Shared shared;
     private final GuardedFiles files;
     private final LinkedReplica transport;
-    private final PeerSurroundings sending;
+    private final PeerContext sending;
     private final SnapshotEndpoint snapshots;
     private final Map<Long, SnapshotSender> senders = new ConcurrentHashMap<>();
     private final Map<PeerRoute, PeerRouter.Endpoint> endpoints = new ConcurrentHashMap<>();
@@ -86,7 +86,7 @@ final class AttachedReplica
                         surroundings(parts, shared.receiving()), transport.gate(), files);
     }
 
-    private PeerSurroundings surroundings(Parts parts, Executor threads) {
+    private PeerContext surroundings(Parts parts, Executor threads) {
         PeerDialer dialer =
                 shared.dialer()
                         .under(KeyspacePaths.PREFIX + MemberIds.text(parts.self().clusterId()));
@@ -95,7 +95,7 @@ final class AttachedReplica
         SnapshotTransfers transfers =
                 new SnapshotTransfers(
                         this::pin, shared.snapshotBytesPerSecond(), /* commits= */ null, threads);
-        return new PeerSurroundings(
+        return new PeerContext(
                 parts.self(),
                 dialer,
                 new PeerHttp(dialer),

@@ -11,8 +11,8 @@ import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.replication.versions.MemberReleases;
-import dev.plinth.server.replication.versions.VersionKeeper;
+import dev.plinth.server.replication.versions.ClusterVersionMonitor;
+import dev.plinth.server.replication.versions.MemberVersionPoller;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
@@ -87,9 +87,10 @@ final class ClientPort {
     private void keepUp(SimulatedMember member, ServiceContext context) {
         LocalMember local = context.state().member();
         Log log = context.measurements().log();
-        MemberReleases releases =
-                new MemberReleases(local, _ -> "3.7.0", threads.calls.reads(), member.clock(), log);
-        VersionKeeper versions = new VersionKeeper(local, releases, log);
+        MemberVersionPoller releases =
+                new MemberVersionPoller(
+                        local, _ -> "3.7.0", threads.calls.reads(), member.clock(), log);
+        ClusterVersionMonitor versions = new ClusterVersionMonitor(local, releases, log);
         Runnable turn =
                 () -> {
                     member.opened().consensus().expire(member.clock().monotonicNanos());

@@ -1,6 +1,6 @@
 package dev.plinth.server.sim.availability;
 
-import dev.plinth.server.replication.reconfiguration.Succession;
+import dev.plinth.server.replication.reconfiguration.SuccessorFinder;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulatedMember.End;
 import dev.plinth.server.sim.SimulationOptions;
@@ -70,8 +70,8 @@ public final class WarmLeaderCheck {
     }
 
     private boolean isChosen(SimulatedMember leader, SimulatedMember warm) {
-        Succession succession =
-                new Succession(
+        SuccessorFinder successorFinder =
+                new SuccessorFinder(
                         leader.up().member(),
                         leader.up().transport(),
                         _ -> false,
@@ -80,7 +80,10 @@ public final class WarmLeaderCheck {
         leader.call(
                 leader.life(),
                 () -> {
-                    var _ = succession.choose(0).thenAccept(id -> chosen.complete(id.orElse(0)));
+                    var _ =
+                            successorFinder
+                                    .choose(0)
+                                    .thenAccept(id -> chosen.complete(id.orElse(0)));
                 });
         await("the leader chooses its successor", chosen::isDone);
         return chosen.join() == warm.memberId();

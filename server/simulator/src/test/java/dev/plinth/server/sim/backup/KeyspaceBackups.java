@@ -9,8 +9,8 @@ import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.config.BackupConfig;
+import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.observability.TextForm;
 import dev.plinth.server.sim.SimulatedMember;
 import java.util.ArrayDeque;
 import java.util.Queue;
@@ -92,7 +92,7 @@ public final class KeyspaceBackups implements SharedBackups.Threads {
 
     /** What these backups add to the member's metrics, which the alerts and the doctor read. */
     public String metricsPage() {
-        return TextForm.PROMETHEUS.write(metrics);
+        return ExpositionFormat.PROMETHEUS.write(metrics);
     }
 
     /** Whether the target has lost objects so recently that a backup need not know yet. */

@@ -11,7 +11,7 @@ import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.pagestore.error.DatabaseException;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.sim.CommittedLog;
 import dev.plinth.server.sim.History;
 import dev.plinth.server.sim.HistoryCheck;
@@ -189,7 +189,7 @@ final class CheckedStore {
         slot.call(
                 slot.life(),
                 () ->
-                        new OwnProposals(slot.member())
+                        new InternalProposer(slot.member())
                                 .propose(
                                         field,
                                         request,

@@ -25,8 +25,8 @@ import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.lifecycle.StartException;
-import dev.plinth.server.replication.versions.MemberReleases;
-import dev.plinth.server.replication.versions.VersionKeeper;
+import dev.plinth.server.replication.versions.ClusterVersionMonitor;
+import dev.plinth.server.replication.versions.MemberVersionPoller;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulatedNetwork;
 import dev.plinth.server.sim.SimulationOptions;
@@ -114,14 +114,15 @@ final class KeyspaceProcess {
                 steward == null
                         ? () -> CompletableFuture.completedStage(Set.of())
                         : steward::fitToLead);
-        MemberReleases releases =
-                new MemberReleases(
+        MemberVersionPoller releases =
+                new MemberVersionPoller(
                         member.member(),
                         _ -> member.member().serverVersion(),
                         threads.background(),
                         around.clock(),
                         around.log());
-        agreeOnVersion(releases, new VersionKeeper(member.member(), releases, around.log()));
+        agreeOnVersion(
+                releases, new ClusterVersionMonitor(member.member(), releases, around.log()));
         try {
             catalog = MemberCatalog.open(member.opened());
         } catch (StartException e) {
@@ -142,7 +143,7 @@ final class KeyspaceProcess {
     }
 
     /** The services refuse all calls until the cluster has a version. */
-    private void agreeOnVersion(MemberReleases releases, VersionKeeper keeper) {
+    private void agreeOnVersion(MemberVersionPoller releases, ClusterVersionMonitor keeper) {
         after(
                 VERSION_NANOS,
                 () -> {

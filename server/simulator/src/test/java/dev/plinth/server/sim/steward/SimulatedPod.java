@@ -14,7 +14,7 @@ import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.PeerTransport;
-import dev.plinth.server.replication.maintenance.OwnProposals;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.sim.SimulatedMember;
@@ -155,7 +155,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         slot.call(
                 slot.life(),
                 () ->
-                        new OwnProposals(slot.up().member())
+                        new InternalProposer(slot.up().member())
                                 .propose(InternalRaftRequest.ALARM_FIELD_NUMBER, request, _ -> {}));
     }
 

@@ -8,7 +8,7 @@ import java.util.function.Consumer;
 
 /**
  * Decodes what {@link MessageEncoder} writes: the length of each message, and the message. Drops
- * link heartbeats, which only keep the connection alive, but passes on each {@link WarmthNotice}.
+ * link heartbeats, which only keep the connection alive, but passes on each {@link WarmUpNotice}.
  */
 public final class MessageDecoder implements StreamDecoder {
     /** Enough for all messages that consist of numbers. */
@@ -48,7 +48,7 @@ public final class MessageDecoder implements StreamDecoder {
     }
 
     private static void pass(Message message, Consumer<Message> messages) {
-        if (!MessageEncoder.isLinkHeartbeat(message) || WarmthNotice.is(message)) {
+        if (!MessageEncoder.isLinkHeartbeat(message) || WarmUpNotice.is(message)) {
             messages.accept(message);
         }
     }

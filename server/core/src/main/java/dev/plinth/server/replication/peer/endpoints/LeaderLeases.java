@@ -93,7 +93,7 @@ public final class LeaderLeases implements LeaseCalls {
     private final long timeoutNanos;
     private final Clock clock;
     private final Executor reads;
-    private final Map<Way, CallWindow> windows = new ConcurrentHashMap<>();
+    private final Map<Way, InFlightLimiter> windows = new ConcurrentHashMap<>();
 
     /**
      * @param reads decodes lists of keys
@@ -151,7 +151,7 @@ public final class LeaderLeases implements LeaseCalls {
     }
 
     /** A single request with all its attempts. */
-    private final class Call<T> implements CallWindow.Waiter {
+    private final class Call<T> implements InFlightLimiter.Waiter {
         private final Kind kind;
         private final byte[] request;
         private final Supplier<CompletionStage<T>> direct;
@@ -188,10 +188,12 @@ public final class LeaderLeases implements LeaseCalls {
                 return;
             }
             target = new Target(leaderId, PeerUrl.of(urls.get(attempts++ % urls.size())));
-            CallWindow window =
+            InFlightLimiter window =
                     windows.computeIfAbsent(
                             new Way(leaderId, kind),
-                            way -> new CallWindow(way.kind().inFlightMax, way.kind().overdueMax));
+                            way ->
+                                    new InFlightLimiter(
+                                            way.kind().inFlightMax, way.kind().overdueMax));
             long left = Math.max(1, deadlineNanos - clock.monotonicNanos());
             if (window.enter(this)) {
                 // A paused leader does not respond, and there may already be another one.
@@ -207,11 +209,11 @@ public final class LeaderLeases implements LeaseCalls {
         }
 
         @Override
-        public void admitted(CallWindow window) {
+        public void admitted(InFlightLimiter window) {
             dialer.nextLoop().execute(() -> sendAfterWait(window));
         }
 
-        private void sendAfterWait(CallWindow window) {
+        private void sendAfterWait(InFlightLimiter window) {
             if (result.isDone() || member.leaderId() != target().leaderId()) {
                 window.leave();
                 attempt();
@@ -226,8 +228,8 @@ public final class LeaderLeases implements LeaseCalls {
             return Objects.requireNonNull(target);
         }
 
-        private void send(CallWindow window, long limitNanos) {
-            CallWindow.Place place = window.new Place();
+        private void send(InFlightLimiter window, long limitNanos) {
+            InFlightLimiter.Place place = window.new Place();
             Future<?> overdue =
                     kind.overdueMax == 0
                             ? null
@@ -272,7 +274,7 @@ public final class LeaderLeases implements LeaseCalls {
             return hasOtherWay ? 0 : Math.min(left, OVERDUE_NANOS);
         }
 
-        private void ended(CallWindow.Place place, PeerHttp.@Nullable Response response) {
+        private void ended(InFlightLimiter.Place place, PeerHttp.@Nullable Response response) {
             if (kind != Kind.KEYS || response == null) {
                 place.ended();
                 received(response);

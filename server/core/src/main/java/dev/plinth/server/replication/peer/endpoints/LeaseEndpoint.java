@@ -12,7 +12,7 @@ import dev.plinth.api.leasepb.LeaseInternalRequest;
 import dev.plinth.api.leasepb.LeaseInternalResponse;
 import dev.plinth.mvcc.lease.LeaseTimeToLive;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.peer.http.PeerExchange;
@@ -129,7 +129,7 @@ public final class LeaseEndpoint implements PeerRouter.Endpoint {
         member.awaitApplied(
                 member.committedIndex(),
                 APPLIED_WAIT_NANOS,
-                new Barrier() {
+                new BarrierCallback() {
                     @Override
                     public void passed() {
                         action.run();

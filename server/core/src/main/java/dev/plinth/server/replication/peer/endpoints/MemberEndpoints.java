@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.peer.endpoints;
 
 import dev.plinth.server.config.CompatVersion;
-import dev.plinth.server.replication.member.Barrier;
+import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
@@ -67,7 +67,7 @@ public final class MemberEndpoints implements PeerRouter.Endpoint {
 
     private void downgradeEnabled(PeerExchange exchange) {
         member.readBarrier(
-                Barrier.of(
+                BarrierCallback.of(
                         () ->
                                 exchange.respond(
                                         200,

@@ -1,9 +1,9 @@
 package dev.plinth.server.replication.peer.endpoints;
 
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.replication.peer.MessageGate;
+import dev.plinth.server.replication.peer.MessageFilter;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
-import dev.plinth.server.replication.peer.PeerSurroundings;
+import dev.plinth.server.replication.peer.PeerContext;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
@@ -23,7 +23,7 @@ public final class PeerRouter implements PeerRequests {
     }
 
     private final PeerIdentity self;
-    private final MessageGate gate;
+    private final MessageFilter gate;
     private final RaftEndpoint pipeline;
     private final StreamEndpoint streams;
     private final SnapshotEndpoint snapshots;
@@ -49,9 +49,9 @@ public final class PeerRouter implements PeerRequests {
             @Nullable LeaseEndpoint leases,
             @Nullable PromotionEndpoint promotions,
             @Nullable HashEndpoint hashes) {
-        PeerSurroundings surroundings = transport.surroundings();
-        this.self = surroundings.self();
-        this.log = surroundings.log();
+        PeerContext peerContext = transport.peerContext();
+        this.self = peerContext.self();
+        this.log = peerContext.log();
         this.gate = transport.gate();
         this.pipeline = new RaftEndpoint(transport);
         this.streams = new StreamEndpoint(transport);

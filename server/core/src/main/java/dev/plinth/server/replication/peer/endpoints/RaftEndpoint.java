@@ -4,7 +4,7 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
-import dev.plinth.server.replication.peer.PeerSurroundings;
+import dev.plinth.server.replication.peer.PeerContext;
 import dev.plinth.server.replication.peer.ReceiveMetrics;
 import dev.plinth.server.replication.peer.codec.StreamDecoder;
 import dev.plinth.server.replication.peer.http.PeerExchange;
@@ -16,11 +16,11 @@ import java.util.List;
 /** {@code POST /raft}: receives a single message in the body. */
 final class RaftEndpoint implements PeerRouter.Endpoint {
     private final NettyPeerTransport transport;
-    private final PeerSurroundings surroundings;
+    private final PeerContext peerContext;
 
     RaftEndpoint(NettyPeerTransport transport) {
         this.transport = transport;
-        this.surroundings = transport.surroundings();
+        this.peerContext = transport.peerContext();
     }
 
     @Override
@@ -62,7 +62,7 @@ final class RaftEndpoint implements PeerRouter.Endpoint {
         // The empty callback: a sender of single messages does not need to be slowed down.
         boolean isTaken =
                 transport.gate().admits(message)
-                        && surroundings.receiver().receive(List.of(message), () -> {});
+                        && peerContext.receiver().receive(List.of(message), () -> {});
         if (isTaken) {
             exchange.done();
         } else {
@@ -73,6 +73,6 @@ final class RaftEndpoint implements PeerRouter.Endpoint {
     }
 
     private Log log() {
-        return surroundings.log();
+        return peerContext.log();
     }
 }

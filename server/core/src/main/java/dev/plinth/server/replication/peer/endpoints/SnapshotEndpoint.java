@@ -3,9 +3,9 @@ package dev.plinth.server.replication.peer.endpoints;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.Snapshot;
-import dev.plinth.server.replication.peer.MessageGate;
+import dev.plinth.server.replication.peer.MessageFilter;
 import dev.plinth.server.replication.peer.NettyPeerTransport;
-import dev.plinth.server.replication.peer.PeerSurroundings;
+import dev.plinth.server.replication.peer.PeerContext;
 import dev.plinth.server.replication.peer.ReceiveMetrics;
 import dev.plinth.server.replication.peer.codec.MessageDecoder;
 import dev.plinth.server.replication.peer.codec.SplitFieldReader;
@@ -40,15 +40,15 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
     private static final long WAITING_BYTES_MAX = 4L << 20;
     private static final ByteBuf END = Unpooled.EMPTY_BUFFER;
 
-    private final PeerSurroundings surroundings;
-    private final MessageGate gate;
+    private final PeerContext peerContext;
+    private final MessageFilter gate;
     private final Function<PeerExchange, ReceiveMetrics> senders;
     private final SnapshotSink sink;
     private final SnapshotParts parts;
 
     SnapshotEndpoint(NettyPeerTransport transport, SnapshotSink sink) {
         this(
-                transport.surroundings(),
+                transport.peerContext(),
                 transport.gate(),
                 sink,
                 exchange -> {
@@ -58,20 +58,20 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
     }
 
     /** For a member that has no transport of its own. The caller checks the request's headers. */
-    public SnapshotEndpoint(PeerSurroundings surroundings, MessageGate gate, SnapshotSink sink) {
-        this(surroundings, gate, sink, _ -> surroundings.metrics().strangers());
+    public SnapshotEndpoint(PeerContext peerContext, MessageFilter gate, SnapshotSink sink) {
+        this(peerContext, gate, sink, _ -> peerContext.metrics().strangers());
     }
 
     private SnapshotEndpoint(
-            PeerSurroundings surroundings,
-            MessageGate gate,
+            PeerContext peerContext,
+            MessageFilter gate,
             SnapshotSink sink,
             Function<PeerExchange, ReceiveMetrics> senders) {
-        this.surroundings = surroundings;
+        this.peerContext = peerContext;
         this.gate = gate;
         this.senders = senders;
         this.sink = sink;
-        this.parts = new SnapshotParts(surroundings.snapshots().threads());
+        this.parts = new SnapshotParts(peerContext.snapshots().threads());
     }
 
     @Override
@@ -165,7 +165,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 message = read;
                 sender.received(encoded.length);
                 sender.snapshotBegun();
-                begunNanos = surroundings.clock().monotonicNanos();
+                begunNanos = peerContext.clock().monotonicNanos();
             } catch (StreamFormatException e) {
                 refuse(400, "failed to decode raft message (" + e.getMessage() + ")");
             }
@@ -249,7 +249,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 }
                 isWriting = true;
             }
-            surroundings.snapshots().threads().execute(this::writeWaiting);
+            peerContext.snapshots().threads().execute(this::writeWaiting);
         }
 
         private void writeWaiting() {
@@ -325,7 +325,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 parts.end(transfer, channel);
             }
             if (message != null) {
-                long now = surroundings.clock().monotonicNanos();
+                long now = peerContext.clock().monotonicNanos();
                 sender.snapshotEnded(isTaken, now - begunNanos);
             }
         }
@@ -362,7 +362,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
         private boolean take(Message read, Snapshot kept) {
             Message complete = read.toBuilder().snapshot(kept).build();
             // The callback would slow down a sender of many messages. There is only this one.
-            return surroundings.receiver().receive(List.of(complete), () -> {});
+            return peerContext.receiver().receive(List.of(complete), () -> {});
         }
 
         private void discard() {
@@ -378,7 +378,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 waiting.forEach(ByteBuf::release);
                 waiting.clear();
             }
-            surroundings
+            peerContext
                     .log()
                     .warn("failed to save incoming database snapshot", "error", e.getMessage());
             discard();

@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.peer.endpoints;
 
 import dev.plinth.server.replication.peer.NettyPeerTransport;
-import dev.plinth.server.replication.peer.PeerSurroundings;
+import dev.plinth.server.replication.peer.PeerContext;
 import dev.plinth.server.replication.peer.codec.StreamKind;
 import dev.plinth.server.replication.peer.http.PeerExchange;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
@@ -18,11 +18,11 @@ final class StreamEndpoint implements PeerRouter.Endpoint {
     private static final String PREFIX = "/raft/stream/";
 
     private final NettyPeerTransport transport;
-    private final PeerSurroundings surroundings;
+    private final PeerContext peerContext;
 
     StreamEndpoint(NettyPeerTransport transport) {
         this.transport = transport;
-        this.surroundings = transport.surroundings();
+        this.peerContext = transport.peerContext();
     }
 
     @Override
@@ -60,7 +60,7 @@ final class StreamEndpoint implements PeerRouter.Endpoint {
             return;
         }
         String to = exchange.headers().get(PeerHeaders.TO, "");
-        if (!to.equals(MemberIds.text(surroundings.self().memberId()))) {
+        if (!to.equals(MemberIds.text(peerContext.self().memberId()))) {
             exchange.refuse(412, "to field mismatch");
             return;
         }

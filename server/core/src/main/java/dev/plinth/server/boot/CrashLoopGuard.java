@@ -1,0 +1,151 @@
+package dev.plinth.server.boot;
+
+import dev.plinth.server.boot.process.PortCheck;
+import dev.plinth.server.clients.http.HttpListener;
+import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.clients.status.DamagedHttp;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.storage.DamageException;
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.MarkFile;
+import dev.plinth.server.threads.ThreadScheduling;
+import dev.plinth.server.tls.ListenerSecurity;
+import dev.plinth.server.tls.ServerTls;
+import dev.plinth.text.GoDuration;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.LinuxDisk;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.time.InstantSource;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a damaged database from causing a crash loop. The first start that cannot open it fails, so
+ * that whoever has started the member sees that. If the next start meets the same damage, its
+ * process stays: it responds to probes, and tries again from time to time, since the operator or
+ * the other members may have helped.
+ */
+final class CrashLoopGuard {
+    private static final long PAUSE_NANOS_MIN = TimeUnit.SECONDS.toNanos(10);
+    private static final long PAUSE_NANOS_MAX = TimeUnit.MINUTES.toNanos(5);
+
+    /** One attempt to start the member. */
+    interface Attempt {
+        RunningParts run() throws StartException;
+    }
+
+    private final ServerConfig config;
+    private final MarkFile mark;
+    private final Log log;
+
+    CrashLoopGuard(ServerConfig config, Log log) {
+        Disk disk = new LinuxDisk();
+        this.config = config;
+        this.mark =
+                MarkFile.ofFailedStart(
+                        disk,
+                        new DataDir(
+                                disk,
+                                config.identity().dataDir(),
+                                config.identity().walDir(),
+                                log));
+        this.log = log;
+    }
+
+    /** Returns once the member runs. */
+    RunningParts start(Attempt attempt) throws StartException {
+        for (long pauseNanos = PAUSE_NANOS_MIN;
+                ;
+                pauseNanos = Math.min(2 * pauseNanos, PAUSE_NANOS_MAX)) {
+            try {
+                RunningParts parts = attempt.run();
+                clearMark();
+                return parts;
+            } catch (StartException | RuntimeException e) {
+                String damage = DamageException.inDatabase(e);
+                if (damage == null || !isRepeated(damage)) {
+                    throw e;
+                }
+                log.error(
+                        "the member cannot start, because its database is damaged; waiting instead of ending again",
+                        "error",
+                        e.getMessage(),
+                        "retry-in",
+                        GoDuration.format(pauseNanos),
+                        "remedy",
+                        "replace this member, or restore a snapshot or a backup if it is the only one; see \"Damaged files\" in docs/operate/troubleshooting.md");
+                respondFor(pauseNanos);
+            }
+        }
+    }
+
+    /** Whether the last start has met this damage too. Notes it for the next one. */
+    private boolean isRepeated(String damage) {
+        try {
+            if (mark.isSet() && mark.text().equals(damage.strip())) {
+                return true;
+            }
+            mark.set(damage);
+            return false;
+        } catch (IOException _) {
+            // Every start would take itself for the first one.
+            return true;
+        }
+    }
+
+    private void clearMark() {
+        try {
+            mark.clear();
+        } catch (IOException e) {
+            log.warn("cannot remove the mark of a failed start", "error", e.getMessage());
+        }
+    }
+
+    private void respondFor(long nanos) throws StartException {
+        try (RunningParts parts = new RunningParts(log)) {
+            SocketLoops sockets =
+                    SocketLoops.open(1, config.listeners().reusePort(), ThreadScheduling::urgently);
+            parts.onClose("sockets", sockets);
+            ExecutorService lookups = Executors.newVirtualThreadPerTaskExecutor();
+            parts.onClose("lookups", lookups::shutdownNow);
+            ListenerSecurity security =
+                    ListenerSecurity.open(
+                            config, InstantSource.system(), new SecureRandom(), lookups, log);
+            for (ListenUrl url : config.listeners().metrics()) {
+                listen(url, security.ofMetrics(url), sockets, parts);
+            }
+            for (ListenUrl url :
+                    config.listeners().clientHttp().isEmpty()
+                            ? config.listeners().client()
+                            : config.listeners().clientHttp()) {
+                listen(url, security.of(url), sockets, parts);
+            }
+            TimeUnit.NANOSECONDS.sleep(nanos);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new StartException("interrupted while waiting for the next start", e);
+        }
+    }
+
+    private void listen(
+            ListenUrl url, @Nullable ServerTls tls, SocketLoops sockets, RunningParts parts)
+            throws StartException {
+        try {
+            parts.onClose("socket file", () -> PortCheck.removeSocket(url, log));
+            parts.onClose(
+                    "http listener",
+                    HttpListener.start(
+                            PortCheck.address(url, sockets), sockets, tls, new DamagedHttp()));
+            log.info("serving probes only, and no client traffic", "address", url.text());
+        } catch (IOException e) {
+            throw new StartException(PortCheck.failure(url, e), e);
+        }
+    }
+}

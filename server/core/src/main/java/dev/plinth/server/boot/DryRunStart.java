@@ -1,0 +1,98 @@
+package dev.plinth.server.boot;
+
+import dev.plinth.server.boot.process.Lifecycle;
+import dev.plinth.server.boot.takeover.Inheritance;
+import dev.plinth.server.boot.takeover.SocketTable;
+import dev.plinth.server.config.ConfigException;
+import dev.plinth.server.config.ConfigRules;
+import dev.plinth.server.config.FlagException;
+import dev.plinth.server.config.FlagParser;
+import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.storage.EngineOptions;
+import dev.plinth.walio.WalOptions;
+import dev.plinth.walio.WriteAheadLog;
+import dev.plinth.walio.WriteAheadLog.ClosedLog;
+import dev.plinth.walio.WritePath;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.MemoryDisk;
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Starts and restarts a whole member that has no ports, and whose files are in memory. The first
+ * start in a process spends most of its time on loading classes, and clients wait for the start of
+ * a take-over.
+ */
+final class DryRunStart {
+    private static final int STARTS = 2;
+    private static final int FILE_BYTES = 512 << 10;
+    private static final long SERVING_SECONDS = 30;
+
+    private static final EngineOptions OPTIONS =
+            new EngineOptions(
+                    WalOptions.defaults().withSegmentBytes(FILE_BYTES),
+                    EngineOptions.SERVER.database().withInitialMapBytes(FILE_BYTES),
+                    EngineOptions.SERVER.backend());
+
+    private DryRunStart() {}
+
+    /** A failure only makes the take-over slower. */
+    static void run(Clock clock, Log log) {
+        try (MemoryDisk disk = new MemoryDisk()) {
+            List<String> flags = List.of("--data-dir=/rehearsal");
+            ServerConfig config =
+                    ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(flags).values())
+                            .withoutListeners();
+            ClosedLog closed = null;
+            for (int i = 0; i < STARTS; i++) {
+                closed = startAndStop(config, disk, closed, clock);
+            }
+        } catch (FlagException
+                | ConfigException
+                | StartException
+                | IOException
+                | ExecutionException
+                | TimeoutException
+                | RuntimeException e) {
+            log.warn("take-over: cannot rehearse the start", "error", e.toString());
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private static @Nullable ClosedLog startAndStop(
+            ServerConfig config, Disk disk, @Nullable ClosedLog closed, Clock clock)
+            throws ConfigException,
+                    StartException,
+                    ExecutionException,
+                    TimeoutException,
+                    InterruptedException {
+        Log silent = Log.silent();
+        Inheritance inherited =
+                new Inheritance(
+                        new SocketTable(silent),
+                        () -> new Inheritance.ClosedFiles(WritePath.BUFFERED_DSYNC, closed));
+        AtomicReference<@Nullable WriteAheadLog> wal = new AtomicReference<>();
+        StartContext context =
+                new StartContext(
+                        disk, OPTIONS, inherited, (member, _) -> wal.set(member.wal()), () -> {});
+        Lifecycle lifecycle = new Lifecycle(silent, () -> {}, _ -> {});
+        Extensions extensions = Extensions.load(config, null, clock, silent);
+        try (RunningParts _ =
+                new Bootstrap(config, clock, silent, lifecycle, extensions, context).start()) {
+            lifecycle.serving().get(SERVING_SECONDS, TimeUnit.SECONDS);
+        }
+        return Objects.requireNonNull(wal.get()).closedLog().orElse(null);
+    }
+}

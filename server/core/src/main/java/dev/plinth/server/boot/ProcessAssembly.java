@@ -1,0 +1,437 @@
+package dev.plinth.server.boot;
+
+import com.google.protobuf.StringValue;
+import com.sun.management.OperatingSystemMXBean;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.DedicatedThreads;
+import dev.plinth.server.agent.Timers;
+import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.Loops;
+import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.KeyspaceHost;
+import dev.plinth.server.boot.extension.MemberExtension;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.boot.formation.FirstElection;
+import dev.plinth.server.boot.process.Lifecycle;
+import dev.plinth.server.boot.process.LifecycleLog;
+import dev.plinth.server.boot.process.OldGenerationMonitor;
+import dev.plinth.server.boot.process.WarmUpWait;
+import dev.plinth.server.clients.call.ServerStreamHandler;
+import dev.plinth.server.clients.call.UnaryHandler;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.fair.Fairness;
+import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.clients.status.DiskWatchdog;
+import dev.plinth.server.clients.status.StatusEndpoints;
+import dev.plinth.server.config.CompatVersion;
+import dev.plinth.server.config.FeatureGates.Gate;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.FixedMetrics;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.Metrics;
+import dev.plinth.server.observability.ProcessMetrics;
+import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.maintenance.RootUserBootstrap;
+import dev.plinth.server.replication.peer.NettyPeerTransport;
+import dev.plinth.server.replication.peer.endpoints.PeerRoute;
+import dev.plinth.server.replication.peer.endpoints.PeerRouter;
+import dev.plinth.server.replication.peer.endpoints.PromotionEndpoint;
+import dev.plinth.server.replication.peer.http.PeerHttp;
+import dev.plinth.server.replication.reconfiguration.LeadershipOnStop;
+import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.auth.Caller;
+import dev.plinth.server.state.auth.PasswordFile;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.threads.ThreadPools;
+import dev.plinth.server.threads.ThreadScheduling;
+import dev.plinth.server.tls.CertificateMetrics;
+import dev.plinth.text.GoDuration;
+import dev.plinth.walio.io.Clock;
+import io.grpc.MethodDescriptor;
+import io.netty.util.concurrent.EventExecutor;
+import java.lang.management.ManagementFactory;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Starts the member of a process: gives a {@link MemberAssembly} its threads and sockets, and adds
+ * what concerns the whole process, and the {@link Extensions}. Adds every part that must be stopped
+ * to the {@link RunningParts} as soon as it runs.
+ */
+final class ProcessAssembly {
+    /** How often to look for requests that have waited too long. */
+    private static final long EXPIRY_SECONDS = 1;
+
+    /** How long an inherited socket waits for its listener. */
+    private static final long UNCLAIMED_SECONDS = 30;
+
+    private final Surroundings around;
+    private final ServerConfig config;
+    private final Log log;
+    private final Metrics metrics;
+    private final Clock clock;
+
+    private final Lifecycle lifecycle;
+    private final RunningParts parts;
+    private final SocketLoops sockets;
+    private final BoundPorts ports;
+    private final PeerPort peerPort;
+    private final Extensions extensions;
+    private final SecureRandom random = new SecureRandom();
+
+    ProcessAssembly(
+            Surroundings around,
+            Lifecycle lifecycle,
+            RunningParts parts,
+            SocketLoops sockets,
+            BoundPorts ports,
+            PeerPort peerPort,
+            Extensions extensions) {
+        this.config = around.config();
+        this.log = around.log();
+        this.metrics = around.metrics();
+        this.clock = around.clock();
+
+        this.lifecycle = lifecycle;
+        this.parts = parts;
+        this.around = around;
+        this.sockets = sockets;
+        this.ports = ports;
+        this.peerPort = peerPort;
+        this.extensions = extensions;
+    }
+
+    /** Starts everything. Clients are served once the cluster knows this member. */
+    OpenedMember start(Engine opened) throws StartException {
+        ThreadPools pools = new ThreadPools(parts, cores());
+        MemberThreads threads =
+                new MemberThreads(
+                        pools.passwords(),
+                        pools.transfers(),
+                        pools::calls,
+                        new DedicatedThreads(lifecycle::agentFailed, cores()),
+                        sockets.group());
+        MemberAssembly wired =
+                new MemberAssembly(
+                        around, opened, threads, random, parts, this::removedFromCluster);
+        Engine engine = wired.engine();
+        MemberCore core = wired.core();
+        Consensus consensus = core.consensus();
+        extensions.opened(wired.files());
+        lifecycle.beforeHalt(extensions::halting);
+        NettyPeerTransport transport =
+                peerPort.transport(
+                        engine.membership(),
+                        engine.version().current(),
+                        consensus.receiver(),
+                        core.states(),
+                        consensus.raftLoop().commitTimes(),
+                        threads.transfers());
+        transport.announce(lifecycle.warmUpState());
+        FixedMetrics.register(metrics, config);
+        ProcessMetrics.register(metrics);
+        metrics.counter(
+                "plinth_log_dropped_lines_total",
+                "Lines that the log has dropped, because an output was blocked, slow or full.",
+                log::droppedLines);
+        if (config.gates().isOn(Gate.INITIAL_CORRUPT_CHECK)) {
+            peerPort.turnAway();
+        }
+        ConnectedMember member =
+                wired.connect(
+                        new ConnectedMember.Peers(
+                                transport, peerPort.dialer(), extensions::fitToLead),
+                        UnaryOperator.identity(),
+                        () -> lifecycle.startAgain(/* isRepair= */ true));
+        parts.onClose("peers", transport);
+        ClientPort clients =
+                ClientPort.open(
+                        config,
+                        sockets,
+                        ports,
+                        () -> Instant.ofEpochMilli(clock.wallMillis()),
+                        random,
+                        log);
+        CertificateMetrics.register(
+                metrics,
+                Stream.concat(clients.security().sides(), peerPort.security().sides()).toList(),
+                () -> Instant.ofEpochMilli(clock.wallMillis()));
+        member.share(fairness(member.services()), Fairness.MAIN, parts);
+        ServiceContext services = member.services();
+
+        RunningMember running =
+                new Running(
+                        wired.files(),
+                        services,
+                        transport,
+                        peerPort,
+                        clients,
+                        sockets.group(),
+                        member.loops(),
+                        lifecycle,
+                        extensions);
+        extensions.attach(running, clients);
+        peerPort.serveClientsWith(
+                () -> consensus.member().runsAs(CompatVersion.V3_5) ? clients.forPeerPort() : null);
+        AuthStore auth = core.auth();
+        peerPort.serve(
+                parts,
+                consensus.member(),
+                transport,
+                core.received(),
+                member.ownLeases(),
+                new PromotionEndpoint(
+                        consensus.member(),
+                        member.members(),
+                        // While authentication is off, checkAdmin accepts everyone.
+                        token ->
+                                auth.checkAdmin(
+                                        auth.isEnabled() ? auth.caller(token) : Caller.NOBODY)),
+                member.hashEndpoint());
+        DiskWatchdog watchdog = wired.watchdog();
+        RootUserBootstrap root =
+                new RootUserBootstrap(
+                        consensus.member(), auth, services.passwords(), rootPassword(), log);
+        Timers timers = member.timers();
+        WarmUpWait warmUp = warmUpWait(services);
+        member.addMainTasks(() -> {
+            extensions.announced();
+            warmUp.then(() -> ready(root, clients, services, watchdog));
+        });
+        // The heap and the compilers serve the keyspaces too.
+        LongSupplier operations =
+                () -> core.recorder().operations().count() + extensions.operations();
+        OldGenerationMonitor.ofProcess(operations)
+                .ifPresent(watch -> timers.every(TimeUnit.SECONDS.toNanos(1), watch::turn));
+        if (lifecycle.ownsProcess()) {
+            ThreadScheduling.compilers(operations, log)
+                    .forEach(compiler -> timers.until(TimeUnit.SECONDS.toNanos(1), compiler::turn));
+        }
+        var _ = member.loops().startOne(timers);
+
+        // Stops after the client listeners, which first wait for the calls in progress.
+        parts.onClose("proposals", consensus);
+
+        extensions.start(running);
+        parts.onClose("client listeners", clients);
+        StatusEndpoints probes = new StatusEndpoints(services.state(), metrics, watchdog, log);
+        probes.failWhile(warmUp::holdsClients);
+        clients.serveMetrics(probes);
+        new LifecycleLog(config, log).serving(engine.membership().localId());
+        parts.onClose(
+                "leadership",
+                new LeadershipOnStop(
+                        member.successorFinder(), config.raft().requestTimeoutNanos(), clock, log));
+        // The log of a joining member does not mention the others yet.
+        transport.join(engine.existing());
+        consensus.begin();
+        lifecycle.running().complete(consensus.startedAlone());
+        var _ =
+                services.threads()
+                        .timer()
+                        .scheduleWithFixedDelay(
+                                () -> consensus.expire(clock.monotonicNanos()),
+                                EXPIRY_SECONDS,
+                                EXPIRY_SECONDS,
+                                TimeUnit.SECONDS);
+        shortenFirstElection(engine, consensus, transport, services.threads().timer());
+        parts.onClose(
+                "extensions",
+                () ->
+                        extensions.stopping(
+                                !lifecycle.isToStartAgain() && !lifecycle.stopped().isDone()));
+        // The keyspaces open their ports in the background. One may have been deleted meanwhile.
+        var _ =
+                services.threads()
+                        .timer()
+                        .schedule(
+                                ports.table()::closeUnclaimed, UNCLAIMED_SECONDS, TimeUnit.SECONDS);
+        return wired.files();
+    }
+
+    private WarmUpWait warmUpWait(ServiceContext main) {
+        Executor afterPause =
+                task -> {
+                    Runnable inBackground = () -> main.threads().background().execute(task);
+                    var _ =
+                            main.threads()
+                                    .timer()
+                                    .schedule(
+                                            inBackground,
+                                            WarmUpWait.PAUSE_MILLIS,
+                                            TimeUnit.MILLISECONDS);
+                };
+        return new WarmUpWait(
+                main.state().member(), config.warmUpWaitNanos(), afterPause, clock, log);
+    }
+
+    private Fairness fairness(ServiceContext main) {
+        return new Fairness(
+                new Fairness.Settings(
+                        config.clients().isFair(),
+                        config.clients().limits(),
+                        cores(),
+                        config.raft().requestTimeoutNanos(),
+                        ProcessAssembly::machineLoad),
+                main.threads().timer(),
+                clock,
+                metrics);
+    }
+
+    /** In a container, the JDK measures against its limit. */
+    private static double machineLoad() {
+        try {
+            return ((OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean())
+                    .getCpuLoad();
+        } catch (RuntimeException | InternalError _) {
+            // The JDK fails on some layouts of cgroups, which must not end the scheduler's timer.
+            return -1;
+        }
+    }
+
+    private @Nullable String rootPassword() throws StartException {
+        Path file = config.auth().rootPasswordFile();
+        return file == null ? null : PasswordFile.read("root-password-file", file);
+    }
+
+    private void shortenFirstElection(
+            Engine engine,
+            Consensus consensus,
+            NettyPeerTransport transport,
+            ScheduledExecutorService timer) {
+        int ticks = config.raft().electionTicks();
+        if (consensus.startedAlone()) {
+            // It elects itself without waiting.
+            log.info(
+                    "started as single-node; fast-forwarding election ticks",
+                    "local-member-id",
+                    MemberIds.text(engine.membership().localId()),
+                    "election-ticks",
+                    ticks,
+                    "election-timeout",
+                    GoDuration.format(config.raft().electionMillis() * 1_000_000));
+            return;
+        }
+        if (!config.raft().advancesInitialTicks()) {
+            log.info("skipping initial election tick advance", "election-ticks", ticks);
+            return;
+        }
+        log.info("starting initial election tick advance", "election-ticks", ticks);
+        new FirstElection(
+                        ticks,
+                        () ->
+                                (int)
+                                        engine.membership().view().members().keySet().stream()
+                                                .filter(id ->
+                                                        transport
+                                                                .connectedSinceNanos(id)
+                                                                .isPresent())
+                                                .count(),
+                        consensus.raftLoop()::skipTicks,
+                        log)
+                .start(timer);
+    }
+
+    private void removedFromCluster() {
+        if (extensions.removed()) {
+            lifecycle.startAgain(/* isRepair= */ false);
+            return;
+        }
+        log.warn(
+                "server error",
+                "error",
+                "the member has been permanently removed from the cluster");
+        log.warn("data-dir used by this member must be removed");
+        lifecycle.end(0);
+    }
+
+    private void ready(
+            RootUserBootstrap root,
+            ClientPort clients,
+            ServiceContext services,
+            DiskWatchdog watchdog) {
+        try {
+            root.require();
+            clients.serve(services, watchdog, lifecycle::beforeServing);
+            lifecycle.served(sockets);
+        } catch (StartException | RuntimeException | Error e) {
+            log.error("clients cannot be served", e);
+            log.fatal("listener failed", "error", String.valueOf(e.getMessage()));
+            lifecycle.fail(e);
+        }
+    }
+
+    private static int cores() {
+        return Runtime.getRuntime().availableProcessors();
+    }
+
+    private record Running(
+            OpenedMember opened,
+            ServiceContext services,
+            PeerTransport transport,
+            PeerPort peerPort,
+            ClientPort clients,
+            Iterable<EventExecutor> sockets,
+            Loops loops,
+            Lifecycle lifecycle,
+            Extensions extensions)
+            implements RunningMember {
+        @Override
+        public MemberExtension forKeyspace(KeyspaceHost keyspace) {
+            return extensions.forKeyspace(keyspace);
+        }
+
+        @Override
+        public PeerHttp http() {
+            return new PeerHttp(peerPort.dialer());
+        }
+
+        @Override
+        public void serve(PeerRoute route, PeerRouter.Endpoint endpoint) {
+            peerPort.add(route, endpoint);
+        }
+
+        @Override
+        public void serve(
+                MethodDescriptor<StringValue, StringValue> method,
+                UnaryHandler.Method<StringValue> handler) {
+            clients.add(method, handler);
+        }
+
+        @Override
+        public void serveStream(
+                MethodDescriptor<StringValue, ?> method,
+                ServerStreamHandler.Method<StringValue> handler) {
+            clients.addStream(method, handler);
+        }
+
+        @Override
+        public Runnable run(Agent agent) {
+            return loops.startOne(agent);
+        }
+
+        @Override
+        public void startAgain(boolean isRepair) {
+            lifecycle.startAgain(isRepair);
+        }
+
+        @Override
+        public void fail(Throwable cause) {
+            lifecycle.fail(cause);
+        }
+    }
+}

@@ -1,0 +1,137 @@
+package dev.plinth.server.clients.concurrency;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.DeleteRangeResponse;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
+import dev.plinth.api.etcdserverpb.LeaseGrpc;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.api.etcdserverpb.ResponseHeader;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.api.etcdserverpb.TxnResponse;
+import dev.plinth.server.locks.ContenderQueue;
+import dev.plinth.server.locks.WatchingStore;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import io.grpc.StatusRuntimeException;
+
+/** Reads and changes the keys of locks and elections with the permissions of a caller. */
+final class ContenderStore extends WatchingStore<StatusException> {
+    private static final long SESSION_SECONDS = 60;
+
+    /** Cleans up after a call that has ended. */
+    interface Cleanup {
+        void run() throws StatusException;
+    }
+
+    /**
+     * What a contender knows once it has its place. It keeps this while it waits, so there are no
+     * values of the store in it.
+     *
+     * @param isNew whether the lease had no place before
+     * @param hasOtherValue whether it had one, with another value than the one it asked for
+     */
+    record Entered(
+            ContenderQueue.Place place,
+            ResponseHeader header,
+            boolean isFirst,
+            boolean isNew,
+            boolean hasOtherValue) {}
+
+    private final OwnCalls own;
+
+    ContenderStore(OwnCalls own) {
+        this.own = own;
+    }
+
+    static StatusException unknown(String text) {
+        return Status.UNKNOWN.withDescription(text).asException();
+    }
+
+    boolean isCallerGone() {
+        return own.isCallerGone();
+    }
+
+    /** See {@link OwnCalls#keeps}. */
+    void keeps(MessageLite response) throws StatusException {
+        own.keeps(response.getSerializedSize());
+    }
+
+    /** The same once only a key is left, which the call watches. */
+    void keepsOnly(ByteString key) throws StatusException {
+        own.keeps(key.size());
+    }
+
+    /** Withdraws the key of a caller, even if that has disconnected. */
+    void withdraw(Cleanup cleanup) {
+        own.isDetached = true;
+        try {
+            cleanup.run();
+        } catch (StatusException | StatusRuntimeException _) {
+            // The key will be deleted with its lease.
+        }
+    }
+
+    /**
+     * Returns the lease for a contender's key. If the client gave none (0), this is a new lease of
+     * 60 s, which the client must renew.
+     */
+    long session(long lease) throws StatusException {
+        if (lease != 0) {
+            return lease;
+        }
+        return own.call(
+                        LeaseGrpc.getLeaseGrantMethod(),
+                        LeaseGrantRequest.newBuilder().setTTL(SESSION_SECONDS).build())
+                .getID();
+    }
+
+    @Override
+    public TxnResponse txn(TxnRequest request) throws StatusException {
+        return own.call(KVGrpc.getTxnMethod(), request);
+    }
+
+    /**
+     * Adds a contender. This continues even if the caller disconnects in the meantime. Otherwise,
+     * we would not know whether the key exists and must be withdrawn.
+     */
+    Entered enter(ByteString name, long lease, ByteString value) throws StatusException {
+        own.isDetached = true;
+        try {
+            ContenderQueue.Entry entry = queue(name).enter(lease, value);
+            TxnResponse txn = entry.response();
+            boolean isNew = txn.getSucceeded();
+            ByteString present =
+                    isNew ? value : txn.getResponses(0).getResponseRange().getKvs(0).getValue();
+            return new Entered(
+                    entry.place(), txn.getHeader(), entry.isFirst(), isNew, !present.equals(value));
+        } finally {
+            own.isDetached = false;
+        }
+    }
+
+    @Override
+    protected RangeResponse range(RangeRequest request) throws StatusException {
+        return own.call(KVGrpc.getRangeMethod(), request);
+    }
+
+    DeleteRangeResponse delete(ByteString key) throws StatusException {
+        return own.call(
+                KVGrpc.getDeleteRangeMethod(), DeleteRangeRequest.newBuilder().setKey(key).build());
+    }
+
+    @Override
+    protected KeyWatch watch(ByteString key, ByteString end, long startRevision)
+            throws StatusException, InterruptedException {
+        // This may be the key of another contender, which is longer than the caller's request.
+        keepsOnly(key);
+        return new KeyWatch(own, key, end, startRevision);
+    }
+
+    ContenderQueue<StatusException> queue(ByteString name) {
+        return new ContenderQueue<>(name, this);
+    }
+}

@@ -1,0 +1,30 @@
+package dev.plinth.server.clients.encoding;
+
+import com.google.protobuf.CodedOutputStream;
+import dev.plinth.server.state.result.DirectBody;
+import java.io.IOException;
+
+/** Limits the speed of a long response to that of its receiver. */
+public interface ResponsePacer {
+    /**
+     * Waits until there is room for more data.
+     *
+     * @return false if the receiver has disconnected
+     */
+    boolean awaitRoom() throws InterruptedException;
+
+    /** Waits until it is this response's turn to read so many bytes. Run the result afterwards. */
+    default Runnable awaitTurn(long bytes) throws InterruptedException {
+        return () -> {};
+    }
+
+    /** A body that is read from the store while it is written, by a thread that may block. */
+    interface Body extends DirectBody, AutoCloseable {
+        /** Writes the body to a client of the gateway, at that client's speed. */
+        void writeTo(CodedOutputStream out, ResponsePacer receiver) throws IOException;
+
+        /** Releases its revisions, even if nothing was written. */
+        @Override
+        void close();
+    }
+}

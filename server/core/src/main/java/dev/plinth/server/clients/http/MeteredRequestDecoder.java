@@ -1,0 +1,68 @@
+package dev.plinth.server.clients.http;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.http.HttpContent;
+import io.netty.handler.codec.http.HttpDecoderConfig;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpRequestDecoder;
+import io.netty.handler.codec.http.LastHttpContent;
+import io.netty.util.AsciiString;
+import java.util.List;
+
+/**
+ * Decodes HTTP/1.1 requests, and estimates the memory of their headers. That can be forty times
+ * their size on the wire. Belongs to the event loop.
+ */
+final class MeteredRequestDecoder extends HttpRequestDecoder {
+    /** The objects of a header, without its text. */
+    private static final int FIELD_BYTES = 160;
+
+    private static final int MESSAGE_BYTES = 512;
+
+    private long headBytes;
+
+    /** The decoder's buffers never shrink, and a call may keep its headers. */
+    private long largestHeadBytes;
+
+    MeteredRequestDecoder(HttpDecoderConfig config) {
+        super(config);
+    }
+
+    /** The memory of a decoded message, without its text. */
+    static long weigh(Object message) {
+        int fields = message instanceof HttpRequest request ? request.headers().size() : 0;
+        if (message instanceof LastHttpContent last) {
+            fields += last.trailingHeaders().size();
+        }
+        return MESSAGE_BYTES + (long) FIELD_BYTES * fields;
+    }
+
+    long heldBytes() {
+        return largestHeadBytes + internalBuffer().capacity();
+    }
+
+    @Override
+    protected AsciiString splitHeaderName(byte[] line, int start, int length) {
+        headBytes += FIELD_BYTES;
+        return super.splitHeaderName(line, start, length);
+    }
+
+    @Override
+    protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out)
+            throws Exception {
+        int start = in.readerIndex();
+        int known = out.size();
+        super.decode(ctx, in, out);
+        headBytes += in.readerIndex() - start;
+        for (int i = known; i < out.size(); i++) {
+            if (out.get(i) instanceof HttpContent part) {
+                headBytes -= part.content().readableBytes();
+            }
+        }
+        largestHeadBytes = Math.max(largestHeadBytes, headBytes);
+        if (out.size() > known) {
+            headBytes = 0;
+        }
+    }
+}

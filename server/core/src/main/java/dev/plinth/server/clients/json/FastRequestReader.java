@@ -1,0 +1,282 @@
+package dev.plinth.server.clients.json;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.EnumValueDescriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Descriptors.OneofDescriptor;
+import com.google.protobuf.Message;
+import com.google.protobuf.UnsafeByteOperations;
+import java.nio.ByteBuffer;
+import java.util.Base64;
+import java.util.HexFormat;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads a request in the forms that clients usually write, straight from its bytes. Protobuf's
+ * library builds a tree of strings first, which takes several times the time and the memory.
+ *
+ * <p>It reports no errors, but gives up on them and on rare forms such as {@code 1e3}. So the
+ * library alone decides what is valid, and words the messages.
+ */
+final class FastRequestReader {
+    /** Below the limits of the library, which must see a document that exceeds them. */
+    private static final int DEPTH_MAX = 64;
+
+    private static final int HEX_DIGITS = 4;
+
+    /** Enough for 64 bits. The library refuses some longer numbers even in unknown fields. */
+    private static final int INTEGER_CHARS_MAX = 20;
+
+    /** Has no stack trace, because nobody sees it. */
+    private static final class UnusualException extends Exception {
+        private static final long serialVersionUID = 1;
+
+        UnusualException() {
+            super(null, null, /* enableSuppression= */ false, /* writableStackTrace= */ false);
+        }
+    }
+
+    private final byte[] json;
+    private int at;
+    private int depth;
+
+    /** Whether the latest string has had an escape sequence. */
+    private boolean hasEscapes;
+
+    private FastRequestReader(byte[] json) {
+        this.json = json;
+    }
+
+    /**
+     * Returns null if it gives up.
+     *
+     * @param document from a {@link JsonSplitter}, which has checked all syntax but that of numbers
+     */
+    static @Nullable Message read(byte[] document, Message prototype) {
+        try {
+            return new FastRequestReader(document).message(prototype.newBuilderForType());
+        } catch (UnusualException | IllegalArgumentException _) {
+            // Numbers that are out of range and invalid base64 cause an IllegalArgumentException.
+            return null;
+        }
+    }
+
+    private Message message(Message.Builder builder) throws UnusualException {
+        long seen = 0;
+        open('{');
+        while (hasMore()) {
+            FieldDescriptor field = JsonDuplicates.field(builder.getDescriptorForType(), text());
+            require(takes(':'));
+            if (field == null) {
+                skipValue();
+                continue;
+            }
+            long bit = 1L << field.getIndex();
+            require(field.getIndex() < Long.SIZE && (seen & bit) == 0);
+            seen |= bit;
+            if (peek() == 'n') {
+                skipLiteral();
+            } else {
+                set(builder, field);
+            }
+        }
+        return builder.build();
+    }
+
+    private void set(Message.Builder builder, FieldDescriptor field) throws UnusualException {
+        if (field.isRepeated()) {
+            open('[');
+            while (hasMore()) {
+                builder.addRepeatedField(field, value(builder, field));
+            }
+        } else {
+            OneofDescriptor choice = field.getContainingOneof();
+            require(choice == null || !builder.hasOneof(choice));
+            builder.setField(field, value(builder, field));
+        }
+    }
+
+    private Object value(Message.Builder owner, FieldDescriptor field) throws UnusualException {
+        return switch (field.getType()) {
+            case MESSAGE -> message(owner.newBuilderForField(field));
+            case BYTES -> bytes();
+            case STRING -> text();
+            case BOOL -> bool();
+            case INT64 -> Long.parseLong(integer());
+            case UINT64 -> Long.parseUnsignedLong(integer());
+            case ENUM -> constant(field);
+            default -> throw new UnusualException();
+        };
+    }
+
+    private boolean bool() throws UnusualException {
+        byte first = peek();
+        require(first == 't' || first == 'f');
+        skipLiteral();
+        return first == 't';
+    }
+
+    private EnumValueDescriptor constant(FieldDescriptor field) throws UnusualException {
+        EnumValueDescriptor constant =
+                peek() == '"'
+                        ? field.getEnumType().findValueByName(text())
+                        : field.getEnumType().findValueByNumber(Integer.parseInt(integer()));
+        if (constant == null) {
+            throw new UnusualException();
+        }
+        return constant;
+    }
+
+    /** The digits and the sign of a whole number, which may be in quotes. */
+    private String integer() throws UnusualException {
+        boolean isQuoted = takes('"');
+        int from = at;
+        int digits = json[at] == '-' ? at + 1 : at;
+        at = digits;
+        while (json[at] >= '0' && json[at] <= '9') {
+            at++;
+        }
+        int length = at - from;
+        require(at > digits && length <= INTEGER_CHARS_MAX && (json[digits] != '0' || length == 1));
+        require(isQuoted ? json[at++] == '"' : json[at] <= ' ' || json[at] == ',' || isClosed());
+        return new String(json, from, length, ISO_8859_1);
+    }
+
+    private String text() throws UnusualException {
+        int from = skipString();
+        require(!hasEscapes);
+        return new String(json, from, at - 1 - from, UTF_8);
+    }
+
+    private ByteString bytes() throws UnusualException {
+        int from = skipString();
+        ByteBuffer base64 =
+                hasEscapes ? unescaped(from, at - 1) : ByteBuffer.wrap(json, from, at - 1 - from);
+        ByteBuffer decoded;
+        try {
+            decoded = Base64.getDecoder().decode(base64);
+        } catch (IllegalArgumentException _) {
+            // The decoder has left the position where it was.
+            decoded = Base64.getUrlDecoder().decode(base64);
+        }
+        return UnsafeByteOperations.unsafeWrap(
+                decoded.array(), decoded.arrayOffset(), decoded.limit());
+    }
+
+    /** Some encoders escape slashes, plus signs or the padding, and some break the lines. */
+    private ByteBuffer unescaped(int from, int to) throws UnusualException {
+        ByteBuffer base64 = ByteBuffer.allocate(to - from);
+        int breaks = 0;
+        for (int next = from; next < to; ) {
+            int escape = JsonStringScanner.end(json, next, to);
+            base64.put(json, next, escape - next);
+            if (escape == to) {
+                break;
+            }
+            int meant = meaningOf(escape);
+            if (meant == '\n' || meant == '\r') {
+                breaks++;
+            } else {
+                base64.put((byte) meant);
+            }
+            next = escape + 2 + (json[escape + 1] == 'u' ? HEX_DIGITS : 0);
+        }
+        int length = base64.flip().limit();
+        boolean isPadded = length > 0 && base64.get(length - 1) == '=';
+        require(!isPadded || (length + breaks) % JsonLineBreaks.GROUP == 0);
+        return base64;
+    }
+
+    private int meaningOf(int escape) throws UnusualException {
+        int meant =
+                switch (json[escape + 1]) {
+                    case 'n' -> '\n';
+                    case 'r' -> '\r';
+                    case '/' -> '/';
+                    case 'u' ->
+                            HexFormat.fromHexDigits(
+                                    new String(json, escape + 2, HEX_DIGITS, ISO_8859_1));
+                    default -> throw new UnusualException();
+                };
+        require(meant <= Byte.MAX_VALUE);
+        return meant;
+    }
+
+    private void skipValue() throws UnusualException {
+        switch (peek()) {
+            case '"' -> skipString();
+            case 't', 'f', 'n' -> skipLiteral();
+            case '{', '[' -> {
+                open((char) json[at]);
+                while (hasMore()) {
+                    skipValue();
+                    if (takes(':')) {
+                        skipValue();
+                    }
+                }
+            }
+            default -> integer();
+        }
+    }
+
+    private void skipLiteral() {
+        at += json[at] == 'f' ? "false".length() : "true".length();
+    }
+
+    /** Returns the index after its first quote. */
+    private int skipString() throws UnusualException {
+        require(takes('"'));
+        int from = at;
+        at = JsonStringScanner.end(json, at, json.length);
+        hasEscapes = json[at] == '\\';
+        while (json[at] == '\\') {
+            at = JsonStringScanner.end(json, at + 2, json.length);
+        }
+        at++;
+        return from;
+    }
+
+    private void open(char bracket) throws UnusualException {
+        depth++;
+        require(takes(bracket) && depth <= DEPTH_MAX);
+    }
+
+    /** Moves to the next member or element, or beyond the closing bracket. */
+    private boolean hasMore() {
+        if (takes(',') || !isClosed()) {
+            return true;
+        }
+        at++;
+        depth--;
+        return false;
+    }
+
+    private boolean isClosed() {
+        return json[at] == '}' || json[at] == ']';
+    }
+
+    private boolean takes(char expected) {
+        boolean isThere = peek() == expected;
+        if (isThere) {
+            at++;
+        }
+        return isThere;
+    }
+
+    /** Skips whitespace. */
+    private byte peek() {
+        while (json[at] <= ' ') {
+            at++;
+        }
+        return json[at];
+    }
+
+    private static void require(boolean isUsual) throws UnusualException {
+        if (!isUsual) {
+            throw new UnusualException();
+        }
+    }
+}

@@ -1,0 +1,35 @@
+package dev.plinth.server.clients.json;
+
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
+
+/** Skips the ordinary bytes of a JSON string, eight at a time. Most of a long body is base64. */
+final class JsonStringScanner {
+    private static final VarHandle WORDS =
+            MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
+    private static final long EACH_BYTE = 0x0101_0101_0101_0101L;
+    private static final long HIGHEST_BITS = 0x8080_8080_8080_8080L;
+
+    private JsonStringScanner() {}
+
+    /** The index of the first quote, backslash or control character; {@code to} without one. */
+    static int end(byte[] bytes, int from, int to) {
+        int at = from;
+        while (to - at >= Long.BYTES && isPlain((long) WORDS.get(bytes, at))) {
+            at += Long.BYTES;
+        }
+        while (at < to && bytes[at] != '"' && bytes[at] != '\\' && (bytes[at] & 0xff) >= ' ') {
+            at++;
+        }
+        return at;
+    }
+
+    /** A byte that is less than what is subtracted from it borrows, which sets its highest bit. */
+    private static boolean isPlain(long word) {
+        long quotes = (word ^ (EACH_BYTE * '"')) - EACH_BYTE;
+        long backslashes = (word ^ (EACH_BYTE * '\\')) - EACH_BYTE;
+        long controls = word - EACH_BYTE * ' ';
+        return ((quotes | backslashes | controls) & ~word & HIGHEST_BITS) == 0;
+    }
+}

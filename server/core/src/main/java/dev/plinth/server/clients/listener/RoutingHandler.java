@@ -1,0 +1,126 @@
+package dev.plinth.server.clients.listener;
+
+import dev.plinth.server.tls.ServerTls;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelPipeline;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.netty.util.ReferenceCountUtil;
+import java.util.ArrayDeque;
+import java.util.function.Consumer;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The last handler of a new connection. It holds back the client's data until the {@link Router}
+ * has decided, and then gives way to the handlers of the destination.
+ */
+public final class RoutingHandler extends ChannelInboundHandlerAdapter {
+    private final Router router;
+    private final boolean hasHandshake;
+    private final Consumer<Destination> addHandlers;
+    private final ArrayDeque<Object> early = new ArrayDeque<>(1);
+    private boolean isDecided;
+    private boolean isPaused;
+
+    private RoutingHandler(Router router, boolean hasHandshake, Consumer<Destination> addHandlers) {
+        this.router = router;
+        this.hasHandshake = hasHandshake;
+        this.addHandlers = addHandlers;
+    }
+
+    /**
+     * Sets up a connection that a listener has accepted.
+     *
+     * @param tls null for a listener without TLS
+     * @param addHandlers adds to the end of the pipeline, on the event loop
+     */
+    public static void begin(
+            Channel connection,
+            @Nullable ServerTls tls,
+            Router router,
+            Consumer<Destination> addHandlers)
+            throws SSLException {
+        router.accepted(connection);
+        ChannelPipeline pipeline = connection.pipeline();
+        Runnable plain = () -> pipeline.addLast(new RoutingHandler(router, false, addHandlers));
+        if (tls == null) {
+            plain.run();
+        } else {
+            tls.accept(
+                    connection,
+                    () -> pipeline.addLast(new RoutingHandler(router, true, addHandlers)),
+                    plain);
+        }
+    }
+
+    @Override
+    public void handlerAdded(ChannelHandlerContext ctx) {
+        if (!hasHandshake) {
+            ask(ctx);
+        }
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
+        if (event instanceof SslHandshakeCompletionEvent handshake && handshake.isSuccess()) {
+            ask(ctx);
+        } else {
+            ctx.fireUserEventTriggered(event);
+        }
+    }
+
+    private void ask(ChannelHandlerContext ctx) {
+        router.route(
+                ctx.channel(),
+                destination -> {
+                    if (ctx.executor().inEventLoop()) {
+                        proceed(ctx, destination);
+                    } else {
+                        ctx.executor().execute(() -> proceed(ctx, destination));
+                    }
+                });
+        if (!isDecided) {
+            isPaused = true;
+            ctx.channel().config().setAutoRead(false);
+        }
+    }
+
+    private void proceed(ChannelHandlerContext ctx, Destination destination) {
+        isDecided = true;
+        if (!ctx.channel().isOpen()) {
+            return;
+        }
+        if (isPaused) {
+            ctx.channel().config().setAutoRead(true);
+        }
+        addHandlers.accept(destination);
+        if (!early.isEmpty()) {
+            while (!early.isEmpty()) {
+                ctx.fireChannelRead(early.remove());
+            }
+            ctx.fireChannelReadComplete();
+        }
+        if (!ctx.isRemoved()) {
+            ctx.pipeline().remove(this);
+        }
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext ctx, Object message) {
+        early.add(message);
+    }
+
+    /** A failed handshake, which is logged elsewhere, or a client that has gone. */
+    @Override
+    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+        var _ = ctx.close();
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext ctx) {
+        early.forEach(ReferenceCountUtil::release);
+        early.clear();
+    }
+}

@@ -1,0 +1,182 @@
+package dev.plinth.server.observability;
+
+import java.math.BigDecimal;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The text formats of the metrics. Stateless, any thread.
+ *
+ * <p>Both formats use the same names, because dashboards and alerts rely on etcd's. OpenMetrics
+ * requires that the names of counters end in {@code _total}, so other counters have the type {@code
+ * unknown} there.
+ */
+public enum ExpositionFormat {
+    /** Prometheus' text format 0.0.4. */
+    PROMETHEUS("text/plain; version=0.0.4; charset=utf-8; escaping=underscores"),
+    /** OpenMetrics 1.0.0. */
+    OPEN_METRICS(
+            "application/openmetrics-text; version=1.0.0; charset=utf-8; escaping=underscores");
+
+    private static final String TOTAL = "_total";
+
+    /** The exponents for which Go's 'g' format writes a number without an exponent. */
+    private static final int PLAIN_EXPONENT_MIN = -4;
+
+    private static final int PLAIN_EXPONENT_MAX = 5;
+
+    private final String contentType;
+
+    ExpositionFormat(String contentType) {
+        this.contentType = contentType;
+    }
+
+    /**
+     * The format for the values of the URL parameter {@code format}. We ignore the {@code Accept}
+     * header. etcd only has one format, but Prometheus asks for OpenMetrics whenever possible. In
+     * that format, a bound is written as {@code le="1.0"}, which does not match rules for etcd's
+     * {@code le="1"}.
+     */
+    public static ExpositionFormat asked(List<String> values) {
+        return values.contains("openmetrics") ? OPEN_METRICS : PROMETHEUS;
+    }
+
+    public String contentType() {
+        return contentType;
+    }
+
+    /** Formats all metrics with their current values. */
+    public String write(Metrics metrics) {
+        StringBuilder out = new StringBuilder(1 << 16);
+        for (Family family : metrics.families()) {
+            if (!family.series().isEmpty()) {
+                head(out, family);
+                family.series().forEach((values, series) -> body(out, family, values, series));
+            }
+        }
+        if (this == OPEN_METRICS) {
+            out.append("# EOF\n");
+        }
+        return out.toString();
+    }
+
+    private void head(StringBuilder out, Family family) {
+        String name = family.name();
+        String type = family.type().name().toLowerCase(Locale.ROOT);
+        if (this == OPEN_METRICS && family.type() == Family.Type.COUNTER) {
+            if (name.endsWith(TOTAL)) {
+                name = name.substring(0, name.length() - TOTAL.length());
+            } else {
+                type = "unknown";
+            }
+        }
+        out.append("# HELP ").append(name).append(' ');
+        escape(out, family.help(), this == OPEN_METRICS);
+        out.append("\n# TYPE ").append(name).append(' ').append(type).append('\n');
+    }
+
+    private void body(StringBuilder out, Family family, List<String> values, Series series) {
+        switch (series) {
+            case Counter counter ->
+                    line(out, family, "", values, null, number((double) counter.value()));
+            case Gauge gauge -> line(out, family, "", values, null, number((double) gauge.value()));
+            case Sampled sampled ->
+                    line(out, family, "", values, null, number(sampled.value().getAsDouble()));
+            case Histogram histogram -> histogram(out, family, values, histogram);
+        }
+    }
+
+    private void histogram(
+            StringBuilder out, Family family, List<String> values, Histogram histogram) {
+        Buckets buckets = histogram.buckets();
+        // Each line counts the values of its bucket and of all smaller ones.
+        long below = 0;
+        for (int i = 0; i <= buckets.count(); i++) {
+            below += histogram.count(i);
+            String bound = i < buckets.count() ? number(buckets.bound(i)) : "+Inf";
+            line(out, family, "_bucket", values, bound, Long.toString(below));
+        }
+        line(out, family, "_sum", values, null, number(histogram.sum()));
+        line(out, family, "_count", values, null, Long.toString(below));
+    }
+
+    private static void line(
+            StringBuilder out,
+            Family family,
+            String suffix,
+            List<String> values,
+            @Nullable String bound,
+            String number) {
+        out.append(family.name()).append(suffix);
+        char separator = '{';
+        for (int i : family.labelOrder()) {
+            label(out, separator, family.labelNames().get(i), values.get(i));
+            separator = ',';
+        }
+        if (bound != null) {
+            label(out, separator, "le", bound);
+            separator = ',';
+        }
+        if (separator == ',') {
+            out.append('}');
+        }
+        out.append(' ').append(number).append('\n');
+    }
+
+    private static void label(StringBuilder out, char separator, String name, String value) {
+        out.append(separator).append(name).append("=\"");
+        escape(out, value, true);
+        out.append('"');
+    }
+
+    private static void escape(StringBuilder out, String text, boolean withQuotes) {
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
+            switch (c) {
+                case '\\' -> out.append("\\\\");
+                case '\n' -> out.append("\\n");
+                case '"' -> out.append(withQuotes ? "\\\"" : "\"");
+                default -> out.append(c);
+            }
+        }
+    }
+
+    private String number(double value) {
+        if (Double.isNaN(value)) {
+            return "NaN";
+        }
+        if (Double.isInfinite(value)) {
+            return value > 0 ? "+Inf" : "-Inf";
+        }
+        String text = shortest(value, PLAIN_EXPONENT_MAX);
+        boolean isWhole = text.indexOf('.') < 0 && text.indexOf('e') < 0;
+        return this == OPEN_METRICS && isWhole ? text + ".0" : text;
+    }
+
+    /**
+     * Formats a number with as few digits as possible, and with an exponent where Go's 'g' format
+     * uses one.
+     *
+     * @param plainExponentMax numbers with a larger decimal exponent are written with it
+     */
+    public static String shortest(double value, int plainExponentMax) {
+        if (value == 0) {
+            return "0";
+        }
+        BigDecimal digits = new BigDecimal(Double.toString(value)).stripTrailingZeros();
+        int exponent = digits.precision() - digits.scale() - 1;
+        if (exponent >= PLAIN_EXPONENT_MIN && exponent <= plainExponentMax) {
+            return digits.toPlainString();
+        }
+        String mantissa = digits.unscaledValue().abs().toString();
+        StringBuilder out = new StringBuilder(value < 0 ? "-" : "").append(mantissa.charAt(0));
+        if (mantissa.length() > 1) {
+            out.append('.').append(mantissa, 1, mantissa.length());
+        }
+        return out.append(exponent < 0 ? "e-" : "e+")
+                .append(Math.abs(exponent) < 10 ? "0" : "")
+                .append(Math.abs(exponent))
+                .toString();
+    }
+}

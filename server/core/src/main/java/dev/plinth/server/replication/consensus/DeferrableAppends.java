@@ -1,0 +1,56 @@
+package dev.plinth.server.replication.consensus;
+
+import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
+import java.util.List;
+
+/**
+ * Finds raft's storage messages that nobody waits for: those that only raise the commit index. It
+ * needs no sync, and a follower's response to it repeats the previous one. So the log writer can
+ * take such a message with the next one, which saves a thread switch, and on a follower also a
+ * packet.
+ *
+ * <p>Only the raft loop uses this.
+ */
+final class DeferrableAppends {
+    private long term;
+    private long vote;
+    private long commit;
+
+    /** What the last response to the leader of this term has confirmed. */
+    private long confirmedIndex;
+
+    /** Whether the log writer must be woken for a message. Pass all messages, in their order. */
+    boolean isUrgent(Message append) {
+        boolean isUrgent =
+                append.commit() <= commit
+                        || !append.entries().isEmpty()
+                        || append.snapshot() != null;
+        if (append.term() != term || append.vote() != vote) {
+            isUrgent = true;
+            confirmedIndex = 0;
+        }
+        term = append.term();
+        vote = append.vote();
+        commit = append.commit();
+        List<Message> responses = append.responses();
+        for (int i = 0; i < responses.size(); i++) {
+            isUrgent |= hasNews(responses.get(i));
+        }
+        return isUrgent;
+    }
+
+    /** Notes a commit index that the log writer got without a message. */
+    void committed(long index) {
+        commit = index;
+    }
+
+    private boolean hasNews(Message response) {
+        if (response.type() != MessageType.APP_RESP || response.reject()) {
+            return true;
+        }
+        long before = confirmedIndex;
+        confirmedIndex = response.index();
+        return confirmedIndex != before;
+    }
+}

@@ -1,0 +1,235 @@
+package dev.plinth.server.replication.leadership;
+
+import dev.plinth.raft.BasicStatus;
+import dev.plinth.raft.Bytes;
+import dev.plinth.raft.ConfState;
+import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
+import dev.plinth.raft.RaftException;
+import dev.plinth.raft.RawNode;
+import dev.plinth.raft.Role;
+import dev.plinth.raft.SoftState;
+import java.util.List;
+import java.util.function.LongPredicate;
+
+/**
+ * Replaces a leader whose process has ended, without waiting for the election timeout.
+ *
+ * <p>The transport notices a crashed process within milliseconds, because its connections close and
+ * its address refuses new ones. The followers then forget the leader. From then on they vote for
+ * another one, and new proposals wait for it instead of being sent to the old one and lost. The
+ * followers campaign one after another, so that they do not split the votes. Warm ones go first.
+ *
+ * <p>The report can be wrong. If only this member got it, the leader's next heartbeat makes it
+ * known again, and the other members do not vote against a leader that they hear. If all got it,
+ * the old leader lives on beside the new one and may renew leases. A new leader allows for that,
+ * unless it is an etcd. So until the election timeout, this member only votes for candidates that
+ * say they do.
+ *
+ * <p>The members of a group that has just started have no leader either, and use the same order if
+ * they are told to {@link #campaignAtStart}.
+ *
+ * <p>A learner never campaigns, so raft lets it believe in its last leader for ever. Here it gives
+ * up a leader that is silent for the election timeout, as a voter does.
+ *
+ * <p>Only the raft loop uses this.
+ */
+public final class FastFailover {
+    private static final int TICKS_APART = 2;
+    private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
+
+    /** In a request for votes. etcd ignores every context there but that of a transfer. */
+    private static final Bytes OUTLASTS_OLD_LEADER = Bytes.utf8("OutlastsOldLeader");
+
+    private final boolean isPreVote;
+    private final int electionTicks;
+
+    /** Decides the order of the campaigns; 0 for the order of the IDs. */
+    private long groupId;
+
+    /** For how many more ticks this member would follow the leader, but for the report. */
+    private int earlyTicks;
+
+    /** Ticks until this member campaigns; 0 if it does not plan to. */
+    private int ticksLeft;
+
+    /** Whether the first campaign after the start has yet to be planned. */
+    private boolean isStarting;
+
+    /** For how many ticks this learner has not heard from a leader. */
+    private int silentTicks;
+
+    /**
+     * @param isPreVote whether this member asks the others before it starts a new term. If not, it
+     *     waits for the election timeout, because a campaign after a wrong report would depose the
+     *     leader.
+     */
+    public FastFailover(boolean isPreVote, int electionTicks) {
+        this.electionTicks = electionTicks;
+        this.isPreVote = isPreVote;
+    }
+
+    /**
+     * Call this if hundreds of groups lose their leaders together. Each then has its own order of
+     * campaigns, which spreads the new leaders. And since their elections wait for the same cores
+     * and disks, they take longer than the gap between two campaigns: see {@link #givesWay}.
+     */
+    public void amongMany(long id) {
+        groupId = id | 1;
+    }
+
+    /**
+     * Lets this member campaign in its turn as soon as it is in contact with a majority, unless it
+     * has heard of a leader or a candidate by then. If the group has a leader, the others refuse.
+     */
+    public void campaignAtStart() {
+        isStarting = isPreVote;
+    }
+
+    /** Plans the campaign of {@link #campaignAtStart}. Call this before each {@link #tick}. */
+    public void planFirstCampaign(RawNode node, ConfState members, LongPredicate isInContact) {
+        if (!isStarting) {
+            return;
+        }
+        List<Long> present = members.voters().stream().filter(isInContact::test).toList();
+        if (!isWithoutLeader(node)) {
+            isStarting = false;
+        } else if (present.size() > members.voters().size() / 2) {
+            // Members that start together do not know yet which of them are cold.
+            plan(node, present, id -> isBefore(id, node.basicStatus().id()));
+        }
+    }
+
+    private void plan(RawNode node, List<Long> candidates, LongPredicate goesFirst) {
+        isStarting = false;
+        earlyTicks = electionTicks;
+        if (isPreVote && candidates.contains(node.basicStatus().id())) {
+            long earlier = candidates.stream().filter(goesFirst::test).count();
+            ticksLeft = 1 + TICKS_APART * Math.toIntExact(earlier);
+        }
+    }
+
+    private boolean isBefore(long id, long other) {
+        return Long.compareUnsigned(rank(id), rank(other)) < 0;
+    }
+
+    private long rank(long id) {
+        if (groupId == 0) {
+            return id;
+        }
+        long mixed = (id ^ groupId) * GOLDEN_RATIO;
+        return (mixed ^ (mixed >>> Integer.SIZE)) * GOLDEN_RATIO;
+    }
+
+    /**
+     * Keeps two campaigns of a group {@link #amongMany} from splitting the votes. A member drops
+     * its plan when a rival with a log as long as its own has begun. If both have begun, the one
+     * whose turn is first ignores the other.
+     *
+     * @return whether raft may see this request for a vote or pre-vote
+     */
+    public boolean givesWay(RawNode node, Message request) {
+        if (groupId == 0 || !(isEarly() || isStarting)) {
+            return true;
+        }
+        if (request.index() >= node.lastIndex()) {
+            ticksLeft = 0;
+            isStarting = false;
+        }
+        BasicStatus own = node.basicStatus();
+        Role role = own.softState().role();
+        if (request.type() != MessageType.PRE_VOTE
+                || role == Role.FOLLOWER
+                || role == Role.LEADER
+                || request.index() > node.lastIndex()
+                || isBefore(request.from(), own.id())) {
+            return true;
+        }
+        if (role == Role.PRE_CANDIDATE) {
+            // The rival may still have followed the old leader when it was asked.
+            try {
+                node.campaign();
+            } catch (RaftException _) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Handles the report that a member's process has ended. */
+    public void ended(
+            RawNode node,
+            long memberId,
+            ConfState members,
+            LongPredicate isInContact,
+            LongPredicate isCold) {
+        if (node.basicStatus().softState().lead() != memberId) {
+            return;
+        }
+        node.forgetLeader();
+        long localId = node.basicStatus().id();
+        // A cold member gives up its place only to a voter that is there to take it.
+        LongPredicate goesFirst =
+                isCold.test(localId)
+                        ? id -> isBefore(id, localId) || (!isCold.test(id) && isInContact.test(id))
+                        : id -> isBefore(id, localId) && !isCold.test(id);
+        plan(node, members.voters().stream().filter(id -> id != memberId).toList(), goesFirst);
+    }
+
+    /** Whether this member should campaign now. Call this once per tick. */
+    public boolean tick(RawNode node) {
+        if (isEarly()) {
+            earlyTicks = node.basicStatus().softState().lead() == 0 ? earlyTicks - 1 : 0;
+        }
+        if (ticksLeft == 0) {
+            return false;
+        }
+        ticksLeft--;
+        return ticksLeft == 0 && isWithoutLeader(node);
+    }
+
+    public void heard(Message message) {
+        switch (message.type()) {
+            case APP, HEARTBEAT, SNAP -> silentTicks = 0;
+            default -> {}
+        }
+    }
+
+    /** Lets a learner forget a silent leader. Call this once per tick. */
+    public void forgetIfSilent(RawNode node, ConfState members) {
+        if (members.learners().contains(node.basicStatus().id()) && ++silentTicks > electionTicks) {
+            silentTicks = 0;
+            node.forgetLeader();
+        }
+    }
+
+    /** Whether one of the next ticks may start a campaign that does not wait for the timeout. */
+    public boolean plansCampaign() {
+        return ticksLeft > 0 || isStarting;
+    }
+
+    /** Whether this member has given up its leader and an etcd would not have yet. */
+    public boolean isEarly() {
+        return earlyTicks > 0;
+    }
+
+    /** Whether raft may see this request for a vote or pre-vote. */
+    public boolean mayConsider(Message request) {
+        return !isEarly() || request.context().length() > 0;
+    }
+
+    /**
+     * This member's request for a vote or pre-vote, in the form that {@link #mayConsider} needs.
+     */
+    public static Message marked(Message request) {
+        return request.context().length() > 0
+                ? request
+                : request.toBuilder().context(OUTLASTS_OLD_LEADER).build();
+    }
+
+    /** Whether no leader is known and no election of this member is running. */
+    public static boolean isWithoutLeader(RawNode node) {
+        SoftState now = node.basicStatus().softState();
+        return now.lead() == 0 && now.role() == Role.FOLLOWER;
+    }
+}

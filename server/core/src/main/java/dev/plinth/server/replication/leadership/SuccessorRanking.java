@@ -1,0 +1,96 @@
+package dev.plinth.server.replication.leadership;
+
+import dev.plinth.raft.ProgressStatus;
+import dev.plinth.raft.Status;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.LongPredicate;
+import java.util.stream.Stream;
+
+/**
+ * Chooses the next leader for a transfer: the voter that has stored the most of the log, so that it
+ * can take over immediately. Voters that have responded since the last quorum check come first. The
+ * others still count, because right after a check no voter has responded yet.
+ */
+public final class SuccessorRanking {
+    private static final Comparator<ProgressStatus> WORST_FIRST =
+            Comparator.comparing(ProgressStatus::recentActive)
+                    .thenComparingLong(ProgressStatus::match);
+
+    private SuccessorRanking() {}
+
+    /**
+     * The successor of a leader that cannot stay. It should have what was committed, and be fit.
+     * But any connected voter is better than waiting for an election.
+     *
+     * @param fit the members that the steward has found fit to lead
+     * @param tried comes after its equals
+     */
+    public static OptionalLong choose(
+            Status status, long committed, Set<Long> fit, long tried, LongPredicate isReached) {
+        return Stream.of(
+                        best(
+                                status,
+                                committed,
+                                isReached.and(fit::contains).and(id -> id != tried)),
+                        best(status, committed, isReached.and(fit::contains)),
+                        best(status, committed, isReached.and(id -> id != tried)),
+                        best(status, committed, isReached),
+                        best(status, 0, isReached))
+                .flatMapToLong(OptionalLong::stream)
+                .findFirst();
+    }
+
+    /**
+     * The same among the voters that have stored an entry and that the alarm CORRUPT does not
+     * suspect; empty if there is none.
+     */
+    public static OptionalLong chooseTrusted(
+            Status status, long stored, Set<Long> fit, long tried, LongPredicate isTrusted) {
+        return choose(
+                status, stored, fit, tried, isTrusted.and(id -> hasStored(status, id, stored)));
+    }
+
+    /**
+     * Replaces a cold successor by a warm voter that has shown as well that it stores entries.
+     *
+     * @param fresh an entry that only voters with a working disk have
+     * @param isAsGood whether a voter is connected, and no worse in other respects
+     * @return {@code chosen} if it is warm, or if there is no such voter
+     */
+    public static long preferWarm(
+            Status status, long chosen, long fresh, LongPredicate isCold, LongPredicate isAsGood) {
+        ProgressStatus progress = status.progress().get(chosen);
+        if (progress == null || !isCold.test(chosen)) {
+            return chosen;
+        }
+        return best(status, Math.min(fresh, progress.match()), isAsGood.and(isCold.negate()))
+                .orElse(chosen);
+    }
+
+    private static boolean hasStored(Status status, long id, long index) {
+        ProgressStatus progress = status.progress().get(id);
+        return progress != null && progress.match() >= index;
+    }
+
+    /**
+     * The best voter other than this member; empty if there is none.
+     *
+     * @param matchMin minimum index that it must have stored
+     * @param isReached whether a member is connected
+     */
+    static OptionalLong best(Status status, long matchMin, LongPredicate isReached) {
+        return status.progress().entrySet().stream()
+                .filter(member -> member.getKey() != status.id())
+                .filter(member ->
+                        !member.getValue().learner() && member.getValue().match() >= matchMin)
+                .filter(member -> isReached.test(member.getKey()))
+                .max(Map.Entry.comparingByValue(WORST_FIRST))
+                .map(Map.Entry::getKey)
+                .stream()
+                .mapToLong(Long::longValue)
+                .findFirst();
+    }
+}

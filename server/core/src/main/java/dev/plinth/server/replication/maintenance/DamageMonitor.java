@@ -1,0 +1,118 @@
+package dev.plinth.server.replication.maintenance;
+
+import dev.plinth.mvcc.Compactor;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.replication.consensus.ApplyLoop;
+import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.replication.consensus.ConsensusMember;
+import dev.plinth.server.state.storage.MarkFile;
+import dev.plinth.server.state.storage.PageDamage;
+import java.io.IOException;
+
+/**
+ * Keeps a member with a damaged page as useful as it can be, also after its next start, and tells
+ * the operator when it has stopped writing. One thread.
+ *
+ * <p>A single member that has stalled can serve linearizable reads, because it has acknowledged
+ * nothing beyond its state. After a restart it no longer knows that: the log may have entries that
+ * it acknowledged before the page was damaged. So it notes the index in a file, which the next
+ * start removes before it can acknowledge anything.
+ */
+public final class DamageMonitor {
+    private static final String WAYS_OUT =
+            "replace this member, or restore a snapshot or a backup if it is the only one; as a last resort, stop it and delete"
+                    + " member/snap/db.sums.* to accept the page as it is; see \"Damaged files\" in docs/operate/troubleshooting.md";
+
+    private final ConsensusMember member;
+    private final ApplyLoop apply;
+    private final PageDamage pages;
+    private final Compactor compactor;
+    private final MarkFile stall;
+    private final Runnable startAgain;
+    private final Log log;
+    private boolean isIndexSaved;
+    private boolean isStallNoted;
+    private boolean isTold;
+    private boolean isRestarting;
+
+    /**
+     * Call this before the member's loops start.
+     *
+     * @param stall the {@link MarkFile#ofStall}
+     * @param startAgain restarts the member
+     */
+    public DamageMonitor(
+            Consensus consensus,
+            PageDamage pages,
+            Compactor compactor,
+            MarkFile stall,
+            Runnable startAgain,
+            Log log)
+            throws IOException {
+        this.member = consensus.member();
+        this.apply = consensus.applyLoop();
+        this.pages = pages;
+        this.compactor = compactor;
+        this.stall = stall;
+        this.startAgain = startAgain;
+        this.log = log;
+        if (stall.isSet()) {
+            String index = stall.text();
+            stall.clear();
+            if (index.matches("[0-9]{1,18}")) {
+                member.completeAt(Long.parseLong(index));
+            }
+        }
+    }
+
+    /** Does what has become due. */
+    public void turn() {
+        boolean hasDamage = pages.pages() > 0;
+        if (hasDamage && !isIndexSaved) {
+            saveIndex();
+        }
+        isIndexSaved = hasDamage;
+        String damage = member.damage();
+        if (!isStallNoted && member.isStalledComplete()) {
+            isStallNoted = true;
+            noteStall();
+        }
+        if (damage != null && !isTold) {
+            log.error(
+                    "this member takes no more writes, because they need a damaged page; it still serves reads",
+                    "error",
+                    damage,
+                    "remedy",
+                    WAYS_OUT);
+        }
+        isTold = damage != null;
+        if (apply.isSnapshotWaiting() && !isRestarting) {
+            isRestarting = true;
+            startAgain.run();
+        }
+    }
+
+    private void saveIndex() {
+        var _ =
+                compactor
+                        .saveIndexSoon()
+                        .thenRun(() ->
+                                log.info(
+                                        "saved the index, so the next start will not read the damaged page unless it is among the newest"));
+    }
+
+    private void noteStall() {
+        try {
+            stall.set(Long.toString(member.appliedIndex()));
+            log.info(
+                    "no acknowledged write is missing, so reads remain linearizable",
+                    "applied-index",
+                    member.appliedIndex());
+        } catch (IOException e) {
+            log.warn(
+                    "cannot note the stall; after a restart, only serializable reads will work",
+                    "error",
+                    e.getMessage());
+        }
+    }
+}

@@ -1,0 +1,142 @@
+package dev.plinth.server.replication.maintenance;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.api.etcdserverpb.RequestHeader;
+import dev.plinth.server.replication.member.BarrierCallback;
+import dev.plinth.server.replication.member.EntryProposal;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.apply.EntryWriter;
+import dev.plinth.server.state.auth.Caller;
+import dev.plinth.server.state.result.ApplyResult;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Proposes requests that no client has sent, such as the end of an expired lease. Any thread. */
+public final class InternalProposer {
+    private final LocalMember member;
+
+    public InternalProposer(LocalMember member) {
+        this.member = member;
+    }
+
+    /**
+     * Proposes a request that needs no permissions and may be forwarded to another leader.
+     *
+     * @param field the request's field in {@code InternalRaftRequest}
+     * @param outcome receives null if the request was executed, otherwise the error
+     */
+    public void propose(
+            int field, MessageLite request, Consumer<@Nullable RefusedException> outcome) {
+        propose(field, request, Caller.NOBODY, false, 0, outcome);
+    }
+
+    /** The same as a stage, which fails with a {@link RefusedException}. */
+    public CompletionStage<Void> executed(int field, MessageLite request) {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        propose(
+                field,
+                request,
+                refusal -> {
+                    if (refusal == null) {
+                        done.complete(null);
+                    } else {
+                        done.completeExceptionally(refusal);
+                    }
+                });
+        return done;
+    }
+
+    /**
+     * Writes an entry that changes nothing, in etcd and in every release. An idle cluster shows in
+     * no other way whose disk works. Completes when this member has applied the entry.
+     */
+    public CompletionStage<Void> probe() {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        long id = member.nextRequestId();
+        byte[] entry =
+                EntryWriter.encode(
+                        InternalRaftRequest.ALARM_FIELD_NUMBER,
+                        AlarmRequest.newBuilder().setAction(AlarmRequest.AlarmAction.GET).build(),
+                        RequestHeader.newBuilder().setID(id).build());
+        member.propose(
+                new EntryProposal(id, entry) {
+                    @Override
+                    public boolean isProbe() {
+                        return true;
+                    }
+
+                    @Override
+                    public void applied(ApplyResult result) {
+                        done.complete(null);
+                    }
+
+                    @Override
+                    public void failed(RefusedException reason) {
+                        done.completeExceptionally(reason);
+                    }
+                });
+        return done;
+    }
+
+    /** Completes once the member has applied all that is committed now. */
+    public CompletionStage<Void> afterBarrier() {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        member.readBarrier(
+                BarrierCallback.of(() -> done.complete(null), done::completeExceptionally));
+        return done;
+    }
+
+    /**
+     * Proposes a request.
+     *
+     * @param caller the user to act as, if the request needs permissions
+     * @param isPriority as in {@link Proposal#isPriority}
+     * @param leadersTerm as in {@link Proposal#leadersTerm}
+     */
+    void propose(
+            int field,
+            MessageLite request,
+            Caller caller,
+            boolean isPriority,
+            long leadersTerm,
+            Consumer<@Nullable RefusedException> outcome) {
+        long id = member.nextRequestId();
+        RequestHeader header =
+                RequestHeader.newBuilder()
+                        .setID(id)
+                        .setUsername(caller.user())
+                        .setAuthRevision(caller.authRevision())
+                        .build();
+        byte[] entry = EntryWriter.encode(field, request, header);
+        member.propose(
+                new EntryProposal(id, entry) {
+                    @Override
+                    public void applied(ApplyResult result) {
+                        outcome.accept(
+                                result instanceof ApplyResult.Refused(RefusedException reason)
+                                        ? reason
+                                        : null);
+                    }
+
+                    @Override
+                    public boolean isPriority() {
+                        return isPriority;
+                    }
+
+                    @Override
+                    public long leadersTerm() {
+                        return leadersTerm;
+                    }
+
+                    @Override
+                    public void failed(RefusedException reason) {
+                        outcome.accept(reason);
+                    }
+                });
+    }
+}

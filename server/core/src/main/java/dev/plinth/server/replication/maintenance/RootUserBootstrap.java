@@ -1,0 +1,108 @@
+package dev.plinth.server.replication.maintenance;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.authpb.UserAddOptions;
+import dev.plinth.api.etcdserverpb.AuthEnableRequest;
+import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
+import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
+import dev.plinth.api.etcdserverpb.AuthUserChangePasswordRequest;
+import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.auth.Passwords;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Switches authentication on before a member serves its first client, with the requests that an
+ * administrator would send. They carry no credentials. So once any member has succeeded, the rest
+ * are refused, and a password that was changed later stays as it is.
+ */
+public final class RootUserBootstrap {
+    private static final String ROOT = "root";
+
+    private final InternalProposer proposals;
+    private final AuthStore auth;
+    private final Passwords passwords;
+    private final @Nullable String password;
+    private final Log log;
+
+    /**
+     * @param password root's; null to leave authentication as it is
+     */
+    public RootUserBootstrap(
+            LocalMember member,
+            AuthStore auth,
+            Passwords passwords,
+            @Nullable String password,
+            Log log) {
+        this.proposals = new InternalProposer(member);
+        this.auth = auth;
+        this.passwords = passwords;
+        this.password = password;
+        this.log = log;
+    }
+
+    /**
+     * Unless authentication is on, gives root the password and switches it on. Call this when the
+     * member has caught up. Blocks.
+     *
+     * @throws StartException if authentication is still off
+     */
+    public void require() throws StartException {
+        if (password == null || auth.isEnabled()) {
+            return;
+        }
+        try {
+            switchOn(passwords.hash(password));
+            log.info("switched authentication on, with the password in --root-password-file");
+        } catch (RefusedException e) {
+            if (!auth.isEnabled()) {
+                throw new StartException("cannot switch authentication on: " + e.getMessage(), e);
+            }
+        }
+    }
+
+    private void switchOn(String hash) throws RefusedException {
+        send(
+                InternalRaftRequest.AUTH_USER_ADD_FIELD_NUMBER,
+                AuthUserAddRequest.newBuilder()
+                        .setName(ROOT)
+                        .setHashedPassword(hash)
+                        .setOptions(UserAddOptions.getDefaultInstance())
+                        .build());
+        // The user may have existed, with another password.
+        send(
+                InternalRaftRequest.AUTH_USER_CHANGE_PASSWORD_FIELD_NUMBER,
+                AuthUserChangePasswordRequest.newBuilder()
+                        .setName(ROOT)
+                        .setHashedPassword(hash)
+                        .build());
+        send(
+                InternalRaftRequest.AUTH_ROLE_ADD_FIELD_NUMBER,
+                AuthRoleAddRequest.newBuilder().setName(ROOT).build());
+        send(
+                InternalRaftRequest.AUTH_USER_GRANT_ROLE_FIELD_NUMBER,
+                AuthUserGrantRoleRequest.newBuilder().setUser(ROOT).setRole(ROOT).build());
+        send(InternalRaftRequest.AUTH_ENABLE_FIELD_NUMBER, AuthEnableRequest.getDefaultInstance());
+    }
+
+    /** Every proposal ends, at the latest with a timeout or when the member stops. */
+    private void send(int field, MessageLite request) throws RefusedException {
+        CompletableFuture<Optional<RefusedException>> outcome = new CompletableFuture<>();
+        proposals.propose(
+                field, request, refusal -> outcome.complete(Optional.ofNullable(refusal)));
+        RefusedException refusal = outcome.join().orElse(null);
+        if (refusal != null
+                && refusal.error() != EtcdError.USER_EXISTS
+                && refusal.error() != EtcdError.ROLE_EXISTS) {
+            throw refusal;
+        }
+    }
+}

@@ -1,0 +1,52 @@
+package dev.plinth.server.replication.member;
+
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/**
+ * Other raft groups on the cluster's members, which have a say in its changes. Any thread; nothing
+ * blocks. A stage fails with a {@link RefusedException} that names the groups in the way.
+ */
+public interface DependentGroups {
+    DependentGroups NONE = new DependentGroups() {};
+
+    /** Passes if a member may get a vote before it has run. */
+    default CompletionStage<Void> checkNewVoter() {
+        return CompletableFuture.completedStage(null);
+    }
+
+    /** Passes if the learner has caught up in all groups. */
+    default CompletionStage<Void> checkPromotion(long id) {
+        return CompletableFuture.completedStage(null);
+    }
+
+    /** Passes if no group loses its majority while these members are down. */
+    default CompletionStage<Void> checkAbsence(Set<Long> ids) {
+        return CompletableFuture.completedStage(null);
+    }
+
+    /** Passes if all groups can remove a member while those in {@code absent} are down. */
+    default CompletionStage<Void> checkRemoval(long id, Set<Long> absent) {
+        return CompletableFuture.completedStage(null);
+    }
+
+    /**
+     * Takes a member out of all groups, and then out of the cluster.
+     *
+     * @param fromCluster does the latter
+     */
+    default CompletionStage<List<ClusterMember>> remove(
+            long id, Supplier<CompletionStage<List<ClusterMember>>> fromCluster) {
+        return fromCluster.get();
+    }
+
+    /** Whether a member's removal has begun. It may continue after its caller has given up. */
+    default boolean isLeaving(long id) {
+        return false;
+    }
+}

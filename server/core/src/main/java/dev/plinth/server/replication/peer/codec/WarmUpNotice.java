@@ -1,0 +1,29 @@
+package dev.plinth.server.replication.peer.codec;
+
+import dev.plinth.raft.Message;
+import dev.plinth.raft.MessageType;
+
+/**
+ * Tells the reader of a message stream that the writer's process is cold, or has become warm. It is
+ * a link heartbeat with a number in {@link Message#rejectHint}, so etcd and older releases drop it.
+ * The writer of a new stream counts as warm until it says otherwise.
+ */
+public final class WarmUpNotice {
+    private static final long COLD = 1;
+    private static final long WARM = 2;
+
+    private WarmUpNotice() {}
+
+    public static Message of(boolean isCold) {
+        return Message.of(MessageType.HEARTBEAT).rejectHint(isCold ? COLD : WARM).build();
+    }
+
+    public static boolean is(Message message) {
+        return MessageEncoder.isLinkHeartbeat(message)
+                && (message.rejectHint() == COLD || message.rejectHint() == WARM);
+    }
+
+    public static boolean saysCold(Message notice) {
+        return notice.rejectHint() == COLD;
+    }
+}

@@ -1,0 +1,157 @@
+package dev.plinth.server.replication.proposals;
+
+import dev.plinth.raft.Entry;
+import dev.plinth.raft.Message;
+import dev.plinth.raft.RawNode;
+import dev.plinth.server.memory.Allowance;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+
+/**
+ * Limits the size of the entries that are in the log and not applied yet. They must stay in memory,
+ * however slow the disk, the followers or the apply loop are.
+ *
+ * <p>On a leader, its own proposals and forwarded ones each have half of the limit, so that neither
+ * can keep the others out. A follower at the limit drops appends, which raft repeats. The entry or
+ * message that reaches the limit may exceed it.
+ *
+ * <p>Only for the raft loop. It costs one addition per entry.
+ */
+public final class ApplyBacklog {
+    /** Counts until its last entry is applied. */
+    private static final class Batch {
+        long lastIndex;
+        long bytes;
+        long ownBytes;
+    }
+
+    private final RawNode node;
+    private final Allowance allowance;
+    private final Deque<Batch> batches = new ArrayDeque<>();
+    private final Deque<Batch> unused = new ArrayDeque<>();
+    private long bytes;
+    private long ownBytes;
+    private volatile long publishedBytes;
+
+    /** Size of the entries from peers that raft has got and not passed on yet. */
+    private long arrivingBytes;
+
+    /**
+     * @param found the entries in the log at the start
+     */
+    public ApplyBacklog(RawNode node, List<Entry> found, Allowance allowance) {
+        this.node = node;
+        this.allowance = allowance;
+        List<Entry> unapplied =
+                found.stream().filter(entry -> entry.index() > node.appliedIndex()).toList();
+        if (!unapplied.isEmpty()) {
+            add(unapplied.getLast().index(), bytesOf(unapplied), 0);
+        }
+    }
+
+    /** How many bytes this member may propose now; not positive if its proposals must wait. */
+    public long room() {
+        forgetApplied();
+        long bytesMax = allowance.limitBytes();
+        return Math.min(bytesMax / 2 - ownBytes, bytesMax - bytes - arrivingBytes);
+    }
+
+    /** Whether there is room for a forwarded proposal. If so, it counts from now on. */
+    public boolean admitsProposal(Message proposal) {
+        forgetApplied();
+        if (bytes - ownBytes + arrivingBytes >= allowance.limitBytes() / 2) {
+            return false;
+        }
+        arrivingBytes += bytesOf(proposal.entries());
+        return true;
+    }
+
+    /** Whether there is room for a leader's append. If so, it counts from now on. */
+    public boolean admitsAppend(Message append) {
+        forgetApplied();
+        if (bytes + arrivingBytes >= allowance.limitBytes()
+                && !append.entries().isEmpty()
+                && canApply()) {
+            return false;
+        }
+        arrivingBytes += bytesOf(append.entries());
+        return true;
+    }
+
+    /** If not, only further appends can commit the backlog or replace it. */
+    private boolean canApply() {
+        return node.appliedIndex() < node.committedIndex();
+    }
+
+    /** Records raft's message to the log writer. */
+    public void appended(Message storageAppend) {
+        List<Entry> entries = storageAppend.entries();
+        if (storageAppend.snapshot() != null) {
+            forgetFrom(1);
+        }
+        if (!entries.isEmpty()) {
+            forgetFrom(entries.getFirst().index());
+            long added = bytesOf(entries);
+            add(entries.getLast().index(), added, Math.max(0, added - arrivingBytes));
+            arrivingBytes = 0;
+        }
+    }
+
+    /** Call this when raft has no more output. What it has not appended by then, it has dropped. */
+    public void turnEnded() {
+        arrivingBytes = 0;
+        forgetApplied();
+        if (allowance.isDivided() && publishedBytes != bytes) {
+            publishedBytes = bytes;
+            allowance.refresh();
+        }
+    }
+
+    /** Its size after the last turn, if other stores share the memory. Any thread. */
+    public long sharedBytes() {
+        return publishedBytes;
+    }
+
+    private void add(long lastIndex, long batchBytes, long ownBatchBytes) {
+        Batch batch = unused.isEmpty() ? new Batch() : unused.pop();
+        batch.lastIndex = lastIndex;
+        batch.bytes = batchBytes;
+        batch.ownBytes = ownBatchBytes;
+        batches.addLast(batch);
+        bytes += batchBytes;
+        ownBytes += ownBatchBytes;
+    }
+
+    private void subtract(Batch batch) {
+        bytes -= batch.bytes;
+        ownBytes -= batch.ownBytes;
+        unused.push(batch);
+    }
+
+    private void forgetApplied() {
+        while (!batches.isEmpty() && batches.getFirst().lastIndex <= node.appliedIndex()) {
+            subtract(batches.removeFirst());
+        }
+    }
+
+    /** Forgets overwritten entries. The batch in which they begin keeps its size. */
+    private void forgetFrom(long index) {
+        Batch cut = null;
+        while (!batches.isEmpty() && batches.getLast().lastIndex >= index) {
+            cut = batches.removeLast();
+            subtract(cut);
+        }
+        if (cut != null) {
+            add(index - 1, cut.bytes, cut.ownBytes);
+        }
+    }
+
+    public static long bytesOf(List<Entry> entries) {
+        long sum = 0;
+        for (int i = 0; i < entries.size(); i++) {
+            sum += entries.get(i).dataLength();
+        }
+        return sum;
+    }
+}

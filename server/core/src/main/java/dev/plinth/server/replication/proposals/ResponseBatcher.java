@@ -1,0 +1,91 @@
+package dev.plinth.server.replication.proposals;
+
+import dev.plinth.server.state.apply.Waiters;
+import dev.plinth.server.state.result.ApplyResult;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Collects the results of a batch of entries, and completes their waiters in groups. If each
+ * response went out at once, a socket's thread would wake up and send a packet for nearly every
+ * transaction.
+ *
+ * <p>A waiter stays registered while its result is held, so its deadline and a shutdown still reach
+ * it. Only for the apply loop, which calls {@link #release} at the end of each batch and before an
+ * entry that may be slow. For entries that are slow unexpectedly, there is {@link
+ * #releaseFromOutside}.
+ */
+public final class ResponseBatcher implements Waiters {
+    static final int GROUP_MAX = 64;
+
+    /** Keeps groups small if the entries are slow. */
+    static final long HOLD_NANOS_MAX = 2_000_000;
+
+    private final Waiters waiters;
+    private final long[] ids = new long[GROUP_MAX];
+
+    /** Two threads may complete the same waiter, which only gets the first result. */
+    private final AtomicReferenceArray<@Nullable ApplyResult> results =
+            new AtomicReferenceArray<>(GROUP_MAX);
+
+    private int count;
+    private long firstStartNanos;
+
+    public ResponseBatcher(Waiters waiters) {
+        this.waiters = waiters;
+    }
+
+    @Override
+    public boolean isWaiting(long requestId) {
+        return waiters.isWaiting(requestId);
+    }
+
+    @Override
+    public boolean mayReturn(long requestId, long bytes) {
+        return waiters.mayReturn(requestId, bytes);
+    }
+
+    @Override
+    public void complete(long requestId, ApplyResult result) {
+        release();
+        waiters.complete(requestId, result);
+    }
+
+    @Override
+    public void completeSoon(long requestId, ApplyResult result, long startNanos) {
+        if (count == 0) {
+            firstStartNanos = startNanos;
+        }
+        ids[count] = requestId;
+        results.setRelease(count++, result);
+        if (count == GROUP_MAX || startNanos - firstStartNanos >= HOLD_NANOS_MAX) {
+            release();
+        }
+    }
+
+    @Override
+    public void release() {
+        for (int i = 0; i < count; i++) {
+            ApplyResult result = results.getAndSet(i, null);
+            if (result != null) {
+                waiters.complete(ids[i], result);
+            }
+        }
+        count = 0;
+    }
+
+    /** Completes the held waiters while the apply loop is busy with a later entry. Any thread. */
+    public void releaseFromOutside() {
+        for (int i = 0; i < GROUP_MAX; i++) {
+            ApplyResult result = results.get(i);
+            long id = ids[i];
+            // Each entry has its own result. If that is still there, the id belongs to it.
+            if (result != null && results.compareAndSet(i, result, result)) {
+                // Complete first. When the apply loop has released all it finds, no waiter of an
+                // applied entry may be left, or the entry would be proposed again.
+                waiters.complete(id, result);
+                var _ = results.compareAndSet(i, result, null);
+            }
+        }
+    }
+}

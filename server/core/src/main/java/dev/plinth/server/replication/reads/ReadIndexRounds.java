@@ -1,0 +1,246 @@
+package dev.plinth.server.replication.reads;
+
+import dev.plinth.raft.Bytes;
+import dev.plinth.raft.ReadState;
+import dev.plinth.server.agent.MpscQueue;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.replication.member.BarrierCallback;
+import dev.plinth.server.replication.member.RequestIds;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.server.timeline.SpanRing;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lets callers share requests to raft. All that arrived before a request was sent form a round. If
+ * a request gets no response, we repeat it with a new id, and any response confirms the round.
+ *
+ * <p>A response contains what was committed at some time after its request was sent. So it confirms
+ * its own round and earlier ones, and no later one. Ids expire with their round, so a delayed or
+ * duplicated response matches nothing. We also ignore a response from another term than its
+ * request, and one with an index lower than what this member knew to be committed when the round
+ * began.
+ *
+ * <p>Rounds overlap, so that a caller does not wait for a whole round trip before its own. They
+ * keep a gap, because each one costs messages. The shortest recent round tells the distance. If it
+ * is less than the least gap, there is one round at a time, and a slow one only means busy members.
+ *
+ * <p>Only the raft loop uses this, except where a method says so.
+ */
+final class ReadIndexRounds {
+    static final int IN_FLIGHT_MAX = 32;
+    static final long GAP_NANOS_MIN = 500_000;
+    static final long RETRY_NANOS = 500_000_000L;
+
+    /** The gap grows with the distance, to this part of a round. */
+    private static final int GAPS_PER_ROUND = 16;
+
+    static final int ROUNDS_PER_PERIOD = 256;
+
+    private static final int WAITING_MAX = 1 << 15;
+
+    private record Reader(BarrierCallback barrier, long deadlineNanos) {}
+
+    /** At this time, there was no leader of a later term. */
+    private record Confirmation(long term, long nanos) {}
+
+    /** Callers that wait for the same response. Once the round has an id, no more can join. */
+    private static final class Round {
+        final List<Reader> readers = new ArrayList<>();
+        final Set<Long> ids = new HashSet<>();
+        long askedTerm;
+        long committedIndex;
+        long begunNanos;
+        long askedNanos;
+    }
+
+    private final Consumer<Bytes> raft;
+    private final RequestIds ids;
+    private final ReadIndexer.Applied applied;
+    private final SpanRing track;
+    private final int inFlightMax;
+    private final MpscQueue<Reader> arriving = new MpscQueue<>(WAITING_MAX);
+    private final LongAdder slowRounds = new LongAdder();
+    private final LongAdder failedReaders = new LongAdder();
+
+    /** The oldest first. */
+    private final Deque<Round> inFlight = new ArrayDeque<>();
+
+    private final ShortestRound shortest = new ShortestRound(ROUNDS_PER_PERIOD);
+    private volatile Confirmation confirmation = new Confirmation(0, 0);
+
+    /**
+     * @param raft sends a request with this context
+     */
+    ReadIndexRounds(
+            Consumer<Bytes> raft,
+            RequestIds ids,
+            ReadIndexer.Applied applied,
+            SpanRing track,
+            boolean overlaps) {
+        this.raft = raft;
+        this.ids = ids;
+        this.applied = applied;
+        this.track = track;
+        this.inFlightMax = overlaps ? IN_FLIGHT_MAX : 1;
+    }
+
+    /** Any thread. */
+    boolean isConfirmedSince(long term, long nanos) {
+        Confirmation last = confirmation;
+        return last.term() == term && last.nanos() - nanos > 0;
+    }
+
+    /** Any thread. */
+    void add(BarrierCallback barrier, long deadlineNanos) {
+        if (!arriving.offer(new Reader(barrier, deadlineNanos))) {
+            barrier.failed(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
+        }
+    }
+
+    /** Any thread. */
+    long slowRounds() {
+        return slowRounds.sum();
+    }
+
+    /** Any thread. */
+    long failedReaders() {
+        return failedReaders.sum();
+    }
+
+    boolean hasCallers() {
+        return !inFlight.isEmpty() || !arriving.isEmpty();
+    }
+
+    /** How long the callers that have no round yet must wait for one. */
+    long delayNanos(long nowNanos) {
+        if (arriving.isEmpty()) {
+            return Long.MAX_VALUE;
+        }
+        if (inFlight.isEmpty()) {
+            return 0;
+        }
+        if (inFlight.size() == inFlightMax || shortest.nanos() < GAP_NANOS_MIN) {
+            return Long.MAX_VALUE;
+        }
+        long gap = Math.max(GAP_NANOS_MIN, shortest.nanos() / GAPS_PER_ROUND);
+        return Math.max(0, gap - (nowNanos - inFlight.getLast().begunNanos));
+    }
+
+    /**
+     * @param term this member's term if it knows a leader, otherwise 0
+     */
+    int doWork(long term, long committedIndex, long nowNanos) {
+        if (!inFlight.isEmpty() && nowNanos - inFlight.getFirst().askedNanos >= RETRY_NANOS) {
+            repeat(term, nowNanos);
+            return 1;
+        }
+        Reader first = delayNanos(nowNanos) == 0 ? arriving.poll() : null;
+        if (first == null) {
+            return 0;
+        }
+        Round next = new Round();
+        for (Reader reader = first; reader != null; reader = arriving.poll()) {
+            next.readers.add(reader);
+        }
+        next.committedIndex = committedIndex;
+        next.begunNanos = nowNanos;
+        inFlight.addLast(next);
+        ask(next, term, nowNanos);
+        return 1;
+    }
+
+    /** One request is enough, because the response to the newest round confirms all of them. */
+    private void repeat(long term, long nowNanos) {
+        slowRounds.increment();
+        for (Round round : inFlight) {
+            expire(round, nowNanos);
+            round.askedNanos = nowNanos;
+        }
+        inFlight.removeIf(round -> round.readers.isEmpty());
+        if (!inFlight.isEmpty()) {
+            ask(inFlight.getLast(), term, nowNanos);
+        }
+    }
+
+    private void ask(Round asking, long term, long nowNanos) {
+        asking.askedNanos = nowNanos;
+        if (term == 0) {
+            return;
+        }
+        if (asking.askedTerm != term) {
+            asking.askedTerm = term;
+            asking.ids.clear();
+        }
+        long id = ids.next();
+        asking.ids.add(id);
+        raft.accept(Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(id).array()));
+    }
+
+    void confirmed(ReadState state, long term, long nowNanos) {
+        Round last = roundOf(state, term);
+        if (last == null) {
+            return;
+        }
+        confirmation = new Confirmation(term, last.begunNanos);
+        track.add(state.index(), last.begunNanos, nowNanos);
+        shortest.add(nowNanos - last.begunNanos);
+        Round round;
+        do {
+            round = inFlight.removeFirst();
+            for (Reader reader : round.readers) {
+                applied.await(state.index(), reader.deadlineNanos(), reader.barrier());
+            }
+        } while (!round.equals(last));
+    }
+
+    private @Nullable Round roundOf(ReadState state, long term) {
+        if (inFlight.isEmpty() || state.context().length() != Long.BYTES) {
+            return null;
+        }
+        Long id = ByteBuffer.wrap(state.context().toArray()).getLong();
+        for (Round round : inFlight) {
+            if (round.askedTerm == term
+                    && round.ids.contains(id)
+                    && state.index() >= round.committedIndex) {
+                return round;
+            }
+        }
+        return null;
+    }
+
+    void leaderChanged(boolean asksAgain) {
+        RefusedException changed = RefusedException.of(EtcdError.LEADER_CHANGED);
+        for (int left = inFlight.size(); left > 0; left--) {
+            Round round = inFlight.removeFirst();
+            if (asksAgain || round.ids.isEmpty()) {
+                // This makes the next turn ask the new leader.
+                round.ids.clear();
+                round.askedNanos -= RETRY_NANOS;
+                inFlight.addLast(round);
+            } else {
+                round.readers.forEach(reader -> reader.barrier().failed(changed));
+            }
+        }
+    }
+
+    private void expire(Round late, long nowNanos) {
+        RefusedException reason = RefusedException.of(EtcdError.TIMEOUT);
+        late.readers.removeIf(reader -> {
+            if (reader.deadlineNanos() - nowNanos > 0) {
+                return false;
+            }
+            failedReaders.increment();
+            reader.barrier().failed(reason);
+            return true;
+        });
+    }
+}

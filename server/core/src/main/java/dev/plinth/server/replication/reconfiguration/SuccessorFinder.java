@@ -1,0 +1,183 @@
+package dev.plinth.server.replication.reconfiguration;
+
+import dev.plinth.raft.Status;
+import dev.plinth.server.replication.consensus.ConsensusMember;
+import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.leadership.SuccessorRanking;
+import dev.plinth.server.replication.maintenance.InternalProposer;
+import dev.plinth.server.replication.member.BarrierCallback;
+import dev.plinth.server.state.cluster.ClusterMember;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.LongPredicate;
+import java.util.function.Supplier;
+import java.util.stream.LongStream;
+
+/**
+ * Finds the successor of a leader that cannot stay, because it stops, is damaged or may have wrong
+ * keys.
+ *
+ * @param peers knows which members are connected, and which are cold
+ * @param isSuspect whether a member may have wrong keys
+ * @param fit asks the steward's rules which members are fit to lead; soon completes
+ */
+public record SuccessorFinder(
+        ConsensusMember member,
+        PeerTransport peers,
+        LongPredicate isSuspect,
+        Supplier<CompletionStage<Set<Long>>> fit) {
+    /** How long a leader that must go waits for a quorum to store a probe. */
+    private static final long PROBE_NANOS = 250_000_000L;
+
+    /** How much later than a cold voter a warm one may store the probe. */
+    private static final long WARM_VOTER_NANOS = 50_000_000L;
+
+    /**
+     * Completes on the raft loop; empty if no other voter is connected. A voter that is {@linkplain
+     * #isDoubted doubted} is only chosen if no other has caught up, and a cold one only if no warm
+     * one is as good.
+     *
+     * @param tried the last successor, which comes after its equals; 0 for none
+     */
+    public CompletableFuture<OptionalLong> choose(long tried) {
+        long committed = member.committedIndex();
+        // In an idle cluster, a voter whose disk hangs has as long a log as any other.
+        CompletionStage<?> probed =
+                others().count() > 1 ? probe(committed) : CompletableFuture.completedStage(null);
+        return decide(
+                probed,
+                committed + 1,
+                tried,
+                (status, ids) -> {
+                    OptionalLong any =
+                            SuccessorRanking.choose(status, committed, ids, tried, this::isReached);
+                    if (any.isEmpty() || !isDoubted(any.getAsLong())) {
+                        return any;
+                    }
+                    OptionalLong trusted =
+                            SuccessorRanking.chooseTrusted(
+                                    status, committed, ids, tried, this::isTrusted);
+                    return trusted.isPresent() && trusted.getAsLong() != tried ? trusted : any;
+                });
+    }
+
+    /**
+     * Chooses among the voters that are not doubted and have just stored an entry; may be empty.
+     */
+    CompletableFuture<OptionalLong> chooseTrusted(long tried) {
+        long fresh = member.committedIndex() + 1;
+        return decide(
+                new InternalProposer(member).probe(),
+                fresh,
+                tried,
+                (status, ids) ->
+                        SuccessorRanking.chooseTrusted(status, fresh, ids, tried, this::isTrusted));
+    }
+
+    /**
+     * Whether a member belongs to the side that should not lead. Usually that is the suspects. But
+     * a leader that runs etcd names all who differ from it, so if most voters are suspects, their
+     * accuser is more likely to be wrong than they are.
+     */
+    boolean isDoubted(long id) {
+        return isSuspect.test(id) != areMostVotersSuspects();
+    }
+
+    private boolean areMostVotersSuspects() {
+        List<ClusterMember> voters =
+                member.members().stream().filter(each -> !each.isLearner()).toList();
+        return voters.stream().filter(each -> isSuspect.test(each.id())).count()
+                > voters.size() / 2;
+    }
+
+    /** Whether another voter is connected that is not doubted. */
+    boolean hasTrustedVoter() {
+        return others().anyMatch(this::isTrusted);
+    }
+
+    private boolean isTrusted(long id) {
+        return isReached(id) && !isDoubted(id);
+    }
+
+    private boolean isReached(long id) {
+        return peers.connectedSinceNanos(id).isPresent();
+    }
+
+    private LongStream others() {
+        return member.members().stream()
+                .filter(each -> !each.isLearner() && each.id() != member.memberId())
+                .mapToLong(ClusterMember::id)
+                .filter(this::isReached);
+    }
+
+    /** Completes when a quorum has stored a new entry, and soon in any case. */
+    private CompletionStage<Void> probe(long committed) {
+        var _ = new InternalProposer(member).probe();
+        return awaitApplied(committed + 1, PROBE_NANOS);
+    }
+
+    /** Completes at the first tick after the time if the entry is not applied by then. */
+    private CompletionStage<Void> awaitApplied(long index, long nanos) {
+        CompletableFuture<Void> ended = new CompletableFuture<>();
+        member.awaitApplied(
+                index,
+                nanos,
+                BarrierCallback.of(() -> ended.complete(null), _ -> ended.complete(null)));
+        return ended;
+    }
+
+    /**
+     * A cold voter may have made the probe's quorum just before a warm one responds. So if a cold
+     * one is chosen although a warm one is connected, this waits a moment and decides again.
+     *
+     * @param fresh the index of the probe
+     */
+    private CompletableFuture<OptionalLong> decide(
+            CompletionStage<?> probed,
+            long fresh,
+            long tried,
+            BiFunction<Status, Set<Long>, OptionalLong> rule) {
+        return fit.get()
+                .exceptionally(_ -> Set.of())
+                .thenCombine(probed.handle((_, _) -> true), (ids, _) -> ids)
+                .thenCompose(ids ->
+                        inspectTwiceIfCold(status ->
+                                preferWarm(status, rule.apply(status, ids), fresh, ids, tried)))
+                .toCompletableFuture();
+    }
+
+    private CompletionStage<OptionalLong> inspectTwiceIfCold(Function<Status, OptionalLong> rule) {
+        return inspect(rule)
+                .thenCompose(first ->
+                        first.stream().anyMatch(peers::isCold) && !others().allMatch(peers::isCold)
+                                ? awaitApplied(Long.MAX_VALUE, WARM_VOTER_NANOS)
+                                        .thenCompose(_ -> inspect(rule))
+                                : CompletableFuture.completedStage(first));
+    }
+
+    private CompletionStage<OptionalLong> inspect(Function<Status, OptionalLong> rule) {
+        CompletableFuture<OptionalLong> chosen = new CompletableFuture<>();
+        member.inspect(status -> chosen.complete(rule.apply(status)));
+        return chosen;
+    }
+
+    private OptionalLong preferWarm(
+            Status status, OptionalLong best, long fresh, Set<Long> fitIds, long tried) {
+        if (best.isEmpty()) {
+            return best;
+        }
+        long chosen = best.getAsLong();
+        LongPredicate isAsGood =
+                id ->
+                        id != tried
+                                && (isDoubted(chosen) ? isReached(id) : isTrusted(id))
+                                && (fitIds.contains(id) || !fitIds.contains(chosen));
+        return OptionalLong.of(
+                SuccessorRanking.preferWarm(status, chosen, fresh, peers::isCold, isAsGood));
+    }
+}

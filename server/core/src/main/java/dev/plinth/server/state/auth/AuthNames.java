@@ -1,0 +1,170 @@
+package dev.plinth.server.state.auth;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
+import com.google.protobuf.UnknownFieldSet;
+import dev.plinth.api.authpb.User;
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.state.result.RefusedException;
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.CharsetDecoder;
+import java.nio.charset.CoderResult;
+import java.util.Collection;
+import java.util.List;
+
+/**
+ * Names that may not be UTF-8. etcd 3.5 and 3.6 accept any bytes as the name of a user or role and
+ * write them to the log, so a member beside them must store the same bytes.
+ *
+ * <p>As a {@code String}, such a name has a single low surrogate, U+DC80 to U+DCFF, for each byte
+ * that is not part of a character. No valid text contains these, so different names stay different.
+ */
+public final class AuthNames {
+    /** Names are keys in the database. */
+    private static final int NAME_BYTES_MAX = Bucket.KEY_BYTES_MAX;
+
+    private static final char REPLACEMENT = '\uFFFD';
+
+    /** Added to a byte from 0x80 to 0xFF. */
+    private static final int ESCAPE = 0xDC00;
+
+    private static final int ESCAPE_MIN = ESCAPE + 0x80;
+    private static final int ESCAPE_MAX = ESCAPE + 0xFF;
+
+    private AuthNames() {}
+
+    /**
+     * Refuses a name that the database cannot store. All members must decide alike, so this only
+     * depends on the name.
+     */
+    public static void checkLength(String name) throws RefusedException {
+        if (encode(name).length > NAME_BYTES_MAX) {
+            throw RefusedException.of(EtcdError.NAME_TOO_LONG);
+        }
+    }
+
+    public static String decode(byte[] array, int offset, int length) {
+        String text = new String(array, offset, length, UTF_8);
+        return text.indexOf(REPLACEMENT) < 0
+                ? text
+                : decodeEscaping(ByteBuffer.wrap(array, offset, length));
+    }
+
+    private static String decodeEscaping(ByteBuffer in) {
+        CharsetDecoder decoder = UTF_8.newDecoder();
+        // No byte becomes more than one character.
+        CharBuffer out = CharBuffer.allocate(in.remaining());
+        for (CoderResult result = decoder.decode(in, out, true);
+                result.isError();
+                result = decoder.decode(in, out, true)) {
+            for (int i = 0; i < result.length(); i++) {
+                out.put((char) (ESCAPE + (in.get() & 0xFF)));
+            }
+            decoder.reset();
+        }
+        return out.flip().toString();
+    }
+
+    static byte[] encode(String name) {
+        if (isText(name)) {
+            return name.getBytes(UTF_8);
+        }
+        ByteArrayOutputStream out = new ByteArrayOutputStream(name.length());
+        name.codePoints()
+                .forEach(point -> {
+                    if (isEscape(point)) {
+                        out.write(point - ESCAPE);
+                    } else {
+                        out.writeBytes(Character.toString(point).getBytes(UTF_8));
+                    }
+                });
+        return out.toByteArray();
+    }
+
+    /** The same as a {@code ByteString}. */
+    static ByteString bytes(String name) {
+        return ByteString.copyFrom(encode(name));
+    }
+
+    /** The name for people and for messages, which may only contain UTF-8. */
+    public static String readable(String name) {
+        return isText(name) ? name : new String(encode(name), UTF_8);
+    }
+
+    /** The same for a list of names. */
+    static List<String> readable(Collection<String> names) {
+        return names.stream().map(AuthNames::readable).toList();
+    }
+
+    private static boolean isText(String name) {
+        return name.codePoints().noneMatch(AuthNames::isEscape);
+    }
+
+    private static boolean isEscape(int point) {
+        return point >= ESCAPE_MIN && point <= ESCAPE_MAX;
+    }
+
+    static byte[] encode(User user) {
+        if (user.getRolesList().stream().allMatch(AuthNames::isText)) {
+            return user.toByteArray();
+        }
+        // A string field would replace the bytes that are not UTF-8.
+        UnknownFieldSet.Field.Builder roles = UnknownFieldSet.Field.newBuilder();
+        user.getRolesList().forEach(role -> roles.addLengthDelimited(bytes(role)));
+        return user.toBuilder()
+                .clearRoles()
+                .setUnknownFields(
+                        UnknownFieldSet.newBuilder()
+                                .addField(User.ROLES_FIELD_NUMBER, roles.build())
+                                .build())
+                .build()
+                .toByteArray();
+    }
+
+    /**
+     * Decodes a message whose strings may not be UTF-8.
+     *
+     * @param type any message of this type
+     */
+    @SuppressWarnings("unchecked") // The builder of a T builds a T.
+    public static <T extends Message> T parse(T type, ByteString data)
+            throws InvalidProtocolBufferException {
+        try {
+            return (T) type.newBuilderForType().mergeFrom(data).build();
+        } catch (InvalidProtocolBufferException _) {
+            return (T) parseEscaping(type.newBuilderForType(), data);
+        }
+    }
+
+    private static Message parseEscaping(Message.Builder message, ByteString data)
+            throws InvalidProtocolBufferException {
+        UnknownFieldSet fields = UnknownFieldSet.parseFrom(data);
+        UnknownFieldSet.Builder others = fields.toBuilder();
+        for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
+            boolean isString = field.getType() == FieldDescriptor.Type.STRING;
+            if (!isString && field.getType() != FieldDescriptor.Type.MESSAGE) {
+                continue;
+            }
+            others.clearField(field.getNumber());
+            for (ByteString value : fields.getField(field.getNumber()).getLengthDelimitedList()) {
+                Object decoded =
+                        isString
+                                ? decode(value.toByteArray(), 0, value.size())
+                                : parseEscaping(message.newBuilderForField(field), value);
+                if (field.isRepeated()) {
+                    message.addRepeatedField(field, decoded);
+                } else {
+                    message.setField(field, decoded);
+                }
+            }
+        }
+        return message.mergeFrom(others.build().toByteString()).build();
+    }
+}

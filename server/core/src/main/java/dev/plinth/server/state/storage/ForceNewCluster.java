@@ -1,0 +1,145 @@
+package dev.plinth.server.state.storage;
+
+import dev.plinth.raft.Bytes;
+import dev.plinth.raft.ConfChange;
+import dev.plinth.raft.ConfChangeType;
+import dev.plinth.raft.Entry;
+import dev.plinth.raft.EntryType;
+import dev.plinth.raft.HardState;
+import dev.plinth.raft.RaftDecodeException;
+import dev.plinth.raft.WireForm;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.cluster.MemberJson;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes a member the only one in its cluster ({@code --force-new-cluster}). Appends committed
+ * entries that remove all other members. The ids of the member and the cluster stay the same.
+ *
+ * <p>The whole log stays, and now counts as committed. etcd drops the entries after the commit
+ * index in the log. But that index is only written with the next entry, so the last entries may
+ * have been acknowledged.
+ */
+public final class ForceNewCluster {
+    private final WireForm form;
+    private final Log log;
+
+    /**
+     * @param form which release's encoding to use for new entries
+     */
+    public ForceNewCluster(WireForm form, Log log) {
+        this.form = form;
+        this.log = log;
+    }
+
+    /**
+     * Writes the changes durably.
+     *
+     * @param appliedIndex index of the last entry in the database
+     * @param members the members in the database
+     * @return the changed log
+     */
+    public OpenedLog apply(OpenedLog found, long appliedIndex, ClusterView members)
+            throws StartException {
+        List<Entry> kept = new ArrayList<>(found.entries());
+        long commit =
+                Math.max(
+                        Math.max(found.state().commit(), appliedIndex),
+                        kept.isEmpty() ? found.snapshotIndex() : kept.getLast().index());
+        try {
+            SortedMap<Long, Boolean> others = learners(kept, appliedIndex, members);
+            Boolean isLearner = others.remove(found.metadata().memberId());
+            List<Entry> added = changes(found, commit, isLearner, others.keySet());
+            found.log().append(added);
+            long last = added.isEmpty() ? commit : added.getLast().index();
+            HardState state = new HardState(found.state().term(), found.state().vote(), last);
+            found.log().saveState(state);
+            found.log().sync();
+            log.info(
+                    "forcing restart member",
+                    "cluster-id",
+                    MemberIds.text(found.metadata().clusterId()),
+                    "local-member-id",
+                    MemberIds.text(found.metadata().memberId()),
+                    "wal-commit-index",
+                    found.state().commit(),
+                    "commit-index",
+                    last);
+            kept.addAll(added);
+            return found.with(state, kept);
+        } catch (IOException | RaftDecodeException e) {
+            throw new StartException("cannot force a new cluster: " + e.getMessage(), e);
+        }
+    }
+
+    /** The members after applying all entries, and whether each is a learner. */
+    private static SortedMap<Long, Boolean> learners(
+            List<Entry> kept, long appliedIndex, ClusterView members) throws RaftDecodeException {
+        SortedMap<Long, Boolean> learners = new TreeMap<>(Long::compareUnsigned);
+        members.members().forEach((id, member) -> learners.put(id, member.isLearner()));
+        for (Entry entry : kept) {
+            if (entry.index() <= appliedIndex || entry.type() != EntryType.CONF_CHANGE) {
+                continue;
+            }
+            ConfChange change = ConfChange.decode(entry.data());
+            switch (change.type()) {
+                case ADD_NODE -> learners.put(change.nodeId(), false);
+                case ADD_LEARNER_NODE -> learners.put(change.nodeId(), true);
+                case REMOVE_NODE -> learners.remove(change.nodeId());
+                case UPDATE_NODE -> {}
+            }
+        }
+        return learners;
+    }
+
+    /**
+     * @param isLearner whether this member is a learner, which has to become a voter first; null if
+     *     it is not in the cluster
+     */
+    private List<Entry> changes(
+            OpenedLog found, long commit, @Nullable Boolean isLearner, Set<Long> others) {
+        long self = found.metadata().memberId();
+        List<ConfChange> changes = new ArrayList<>();
+        if (isLearner == null) {
+            // etcd also uses this address if the database does not contain the member.
+            ClusterMember member =
+                    new ClusterMember(self, "", List.of("http://localhost:2380"), List.of(), false);
+            changes.add(
+                    new ConfChange(
+                            0,
+                            ConfChangeType.ADD_NODE,
+                            self,
+                            Bytes.utf8(MemberJson.write(member))));
+        } else if (isLearner) {
+            changes.add(
+                    new ConfChange(
+                            0,
+                            ConfChangeType.ADD_NODE,
+                            self,
+                            Bytes.utf8(MemberJson.writePromotion(self))));
+        }
+        for (long id : others) {
+            changes.add(ConfChange.of(ConfChangeType.REMOVE_NODE, id));
+        }
+        List<Entry> entries = new ArrayList<>();
+        for (ConfChange change : changes) {
+            entries.add(
+                    Entry.of(
+                            found.state().term(),
+                            commit + 1 + entries.size(),
+                            EntryType.CONF_CHANGE,
+                            Bytes.wrap(change.toBytes(form))));
+        }
+        return entries;
+    }
+}

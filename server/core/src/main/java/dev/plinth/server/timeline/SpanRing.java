@@ -1,0 +1,197 @@
+package dev.plinth.server.timeline;
+
+import java.lang.invoke.VarHandle;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+
+/**
+ * The latest spans of one kind of work, in a ring. Times are monotonic nanoseconds.
+ *
+ * <p>One thread at a time writes, in the order of the spans' ends. That costs four stores and no
+ * allocation. Any thread may read, and never delays the writer: it checks after each span that the
+ * writer has not come round to it.
+ *
+ * <p>The ring begins small, and doubles while it would otherwise lose a span of the last minute.
+ */
+public final class SpanRing {
+    /** The value of a span that has not ended. */
+    public static final long RUNNING = Long.MAX_VALUE;
+
+    private static final long IDLE = Long.MIN_VALUE;
+    private static final int WORDS = 3;
+    private static final int FIRST_CAPACITY = 16;
+    private static final long KEPT_NANOS = 60_000_000_000L;
+
+    /**
+     * A piece of work, or a moment if it has no length.
+     *
+     * @param value what the track says about it, such as an index of the log
+     */
+    public record Span(long value, long beginNanos, long endNanos) {
+        /** How much of it lies between two times. */
+        public long nanosWithin(long fromNanos, long toNanos) {
+            return overlap(beginNanos, endNanos, fromNanos, toNanos);
+        }
+    }
+
+    /** The memory for the spans from number {@code first} on. */
+    private static final class Ring {
+        final int capacity;
+        final long first;
+        final long[] words;
+
+        Ring(int capacity, long first) {
+            this.capacity = capacity;
+            this.first = first;
+            this.words = new long[WORDS * capacity];
+        }
+
+        int place(long number) {
+            return WORDS * (int) (number & (capacity - 1));
+        }
+    }
+
+    private final int capacityMax;
+
+    /** Readers load it after the count, so it has all spans that they have counted. */
+    private volatile Ring ring;
+
+    private volatile long count;
+    private volatile long runningSinceNanos = IDLE;
+
+    /**
+     * @param capacityBits it keeps up to 2 to the power of this many spans, less one
+     */
+    public SpanRing(int capacityBits) {
+        capacityMax = 1 << capacityBits;
+        ring = new Ring(Math.min(FIRST_CAPACITY, capacityMax), 0);
+    }
+
+    public void add(long value, long beginNanos, long endNanos) {
+        long number = count;
+        Ring target = ringFor(number, endNanos);
+        long[] words = target.words;
+        int at = target.place(number);
+        words[at] = value;
+        words[at + 1] = beginNanos;
+        words[at + 2] = endNanos;
+        count = number + 1;
+    }
+
+    private Ring ringFor(long number, long nowNanos) {
+        Ring old = ring;
+        long lost = number + 1 - old.capacity;
+        if (old.capacity == capacityMax
+                || lost < old.first
+                || nowNanos - old.words[old.place(lost) + 2] > KEPT_NANOS) {
+            return old;
+        }
+        Ring larger = new Ring(2 * old.capacity, lost);
+        for (long each = lost; each < number; each++) {
+            System.arraycopy(old.words, old.place(each), larger.words, larger.place(each), WORDS);
+        }
+        ring = larger;
+        return larger;
+    }
+
+    /** Adds a moment. */
+    public void mark(long value, long nanos) {
+        add(value, nanos, nanos);
+    }
+
+    /** Begins a span that readers see while it runs. */
+    public void begin(long nanos) {
+        runningSinceNanos = nanos;
+    }
+
+    /** Ends the running span, if there is one. */
+    public void end(long value, long nanos) {
+        long since = runningSinceNanos;
+        if (since != IDLE) {
+            add(value, since, nanos);
+            cancel();
+        }
+    }
+
+    /** Ends the running span, and keeps it only if it has done any work. */
+    public void endIf(boolean hasWorked, long nanos) {
+        if (hasWorked) {
+            end(0, nanos);
+        } else {
+            cancel();
+        }
+    }
+
+    /** Forgets the running span. */
+    public void cancel() {
+        runningSinceNanos = IDLE;
+    }
+
+    /** The spans that touch a period, oldest first. A running one ends with the period. */
+    public List<Span> between(long fromNanos, long toNanos) {
+        long since = runningSinceNanos;
+        List<Span> found = new ArrayList<>();
+        long newest = count - 1;
+        Ring seen = ring;
+        long[] words = seen.words;
+        for (long number = newest; number >= seen.first; number--) {
+            int at = seen.place(number);
+            long value = words[at];
+            long begin = words[at + 1];
+            long end = words[at + 2];
+            if (isOverwritten(seen, number) || end < fromNanos) {
+                break;
+            }
+            if (begin <= toNanos) {
+                found.add(new Span(value, begin, end));
+            }
+        }
+        // It may have ended since the first line.
+        boolean isFound = !found.isEmpty() && found.getFirst().beginNanos() == since;
+        Collections.reverse(found);
+        if (since != IDLE && since <= toNanos && !isFound) {
+            found.add(new Span(RUNNING, since, toNanos));
+        }
+        return found;
+    }
+
+    /** How much of a period the spans cover. */
+    public long nanosWithin(long fromNanos, long toNanos) {
+        long since = runningSinceNanos;
+        long nanos = 0;
+        long newest = count - 1;
+        Ring seen = ring;
+        long[] words = seen.words;
+        for (long number = newest; number >= seen.first; number--) {
+            int at = seen.place(number);
+            long begin = words[at + 1];
+            long end = words[at + 2];
+            if (isOverwritten(seen, number) || end < fromNanos) {
+                break;
+            }
+            if (begin == since && end > begin) {
+                since = IDLE; // it has ended since the first line
+            }
+            nanos += overlap(begin, end, fromNanos, toNanos);
+        }
+        return since == IDLE ? nanos : nanos + overlap(since, toNanos, fromNanos, toNanos);
+    }
+
+    private static long overlap(long beginNanos, long endNanos, long fromNanos, long toNanos) {
+        return Math.max(0, Math.min(endNanos, toNanos) - Math.max(beginNanos, fromNanos));
+    }
+
+    /** Whether the ring still has all spans since a time. */
+    public boolean reaches(long nanos) {
+        long counted = count;
+        Ring seen = ring;
+        long oldest = Math.max(seen.first, counted - seen.capacity + 1);
+        return oldest <= 0 || seen.words[seen.place(oldest) + 2] < nanos;
+    }
+
+    private boolean isOverwritten(Ring seen, long number) {
+        VarHandle.acquireFence();
+        return count - number >= seen.capacity;
+    }
+}

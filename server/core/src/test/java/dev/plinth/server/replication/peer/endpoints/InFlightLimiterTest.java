@@ -1,0 +1,50 @@
+package dev.plinth.server.replication.peer.endpoints;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** More calls than places, and those in flight are overdue. */
+final class InFlightLimiterTest {
+    private static final int PLACES = 256;
+    private static final int PROBES = 64;
+
+    private final InFlightLimiter window = new InFlightLimiter(PLACES, 1024);
+    private final List<InFlightLimiter.Place> inFlight = new ArrayList<>();
+
+    InFlightLimiterTest() {
+        for (int i = 0; i < 2000; i++) {
+            if (window.enter(_ -> inFlight.add(window.new Place()))) {
+                inFlight.add(window.new Place());
+            }
+        }
+    }
+
+    private void allAreOverdue() {
+        List.copyOf(inFlight).forEach(InFlightLimiter.Place::stepAside);
+    }
+
+    @Test
+    void slowReceiverGetsOnlyAFewMoreCalls() {
+        allAreOverdue();
+        assertThat(inFlight.size()).isEqualTo(PLACES + PROBES);
+        answer(inFlight.removeFirst());
+        allAreOverdue();
+        assertThat(inFlight.size()).as("after a late answer").isEqualTo(PLACES + PROBES);
+    }
+
+    @Test
+    void overdueCallsMakeWayOnceAnotherIsAnsweredPromptly() {
+        allAreOverdue();
+        answer(inFlight.removeLast());
+        allAreOverdue();
+        assertThat(inFlight.size()).isGreaterThanOrEqualTo(2 * PLACES);
+    }
+
+    private static void answer(InFlightLimiter.Place place) {
+        place.answered();
+        place.ended();
+    }
+}
