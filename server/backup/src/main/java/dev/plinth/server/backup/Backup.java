@@ -16,8 +16,8 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member's backup, in steps. One thread uploads changes, and another does the upkeep, so that a
- * long copy delays no change. {@link BackupThreads} or the simulator runs them.
+ * A member's backup, in steps. One thread uploads changes, and another does the maintenance, so
+ * that a long copy delays no change. {@link BackupThreads} or the simulator runs them.
  */
 public final class Backup {
     /**
@@ -26,7 +26,7 @@ public final class Backup {
      * @param random must be safe for several threads
      */
     public record Member(
-            Leadership leadership,
+            BackupLeadership leadership,
             Supplier<Backend> backend,
             Clock clock,
             RandomGenerator random,
@@ -42,28 +42,28 @@ public final class Backup {
     record Shared(Archive main, Semaphore copies) {}
 
     private final BackupContext context;
-    private final Progress progress;
+    private final BackupProgress progress;
     private final Archive archive;
-    private final Takeover takeover;
+    private final SegmentChooser segmentChooser;
     private final Uploader uploader;
-    private final Upkeep upkeep;
-    private final Archive upkeepArchive;
+    private final BackupMaintenance maintenance;
+    private final Archive maintenanceArchive;
     private volatile Runnable onHurry = () -> {};
 
     /**
      * @param archives makes an archive for one thread
      */
-    public Backup(Journal journal, Supplier<Archive> archives, Schedule schedule, Member of) {
+    public Backup(Journal journal, Supplier<Archive> archives, BackupSchedule schedule, Member of) {
         this(journal, archives, schedule, of, null);
     }
 
     Backup(
             Journal journal,
             Supplier<Archive> archives,
-            Schedule schedule,
+            BackupSchedule schedule,
             Member of,
             @Nullable Shared shared) {
-        progress = new Progress(of.leadership(), of.clock(), schedule.pace());
+        progress = new BackupProgress(of.leadership(), of.clock(), schedule.pace());
         context =
                 new BackupContext(
                         of.leadership(),
@@ -76,10 +76,10 @@ public final class Backup {
                         of.log(),
                         shared);
         archive = archives.get();
-        takeover = new Takeover(archive, context);
-        uploader = new Uploader(archive, takeover, context);
-        upkeepArchive = archives.get();
-        upkeep = new Upkeep(of.backend(), upkeepArchive, context);
+        segmentChooser = new SegmentChooser(archive, context);
+        uploader = new Uploader(archive, segmentChooser, context);
+        maintenanceArchive = archives.get();
+        maintenance = new BackupMaintenance(of.backend(), maintenanceArchive, context);
     }
 
     BackupContext context() {
@@ -97,15 +97,15 @@ public final class Backup {
         return uploader.pauseNanos();
     }
 
-    /** The same for the upkeep. */
-    long pauseUpkeep() {
-        upkeepArchive.dropBuffer();
-        return upkeep.pauseNanos();
+    /** The same for the maintenance. */
+    long pauseMaintenance() {
+        maintenanceArchive.dropBuffer();
+        return maintenance.pauseNanos();
     }
 
-    /** Call this after the last step of the upkeep. */
-    void stopUpkeep() {
-        upkeep.stop();
+    /** Call this after the last step of the maintenance. */
+    void stopMaintenance() {
+        maintenance.stop();
     }
 
     /** Call this once the member has applied its own announcement. Any thread. */
@@ -116,7 +116,7 @@ public final class Backup {
     /** Shows a mistake on a follower before it leads, and loads the classes that it needs then. */
     public void probe() {
         try {
-            takeover.requireKey(archive.segments());
+            segmentChooser.requireKey(archive.segments());
         } catch (IOException | RuntimeException | LinkageError e) {
             context.log().warn("cannot use the target of the backup", "error", Failures.text(e));
         }
@@ -127,9 +127,9 @@ public final class Backup {
         return uploader.doWork();
     }
 
-    /** Does a step of the upkeep, if one is due. Returns whether it did. */
+    /** Does a step of the maintenance, if one is due. Returns whether it did. */
     public boolean keepUp() {
-        return upkeep.doWork();
+        return maintenance.doWork();
     }
 
     /**
@@ -138,7 +138,7 @@ public final class Backup {
      */
     public CompletableFuture<Void> beginStop() {
         uploader.flush();
-        return progress.shift != null && context.member().leads()
+        return progress.session != null && context.member().leads()
                 ? context.member().catchUp()
                 : CompletableFuture.completedFuture(null);
     }
@@ -158,7 +158,7 @@ public final class Backup {
      */
     public long hurry(boolean withCopy) throws IOException {
         // A follower may have acknowledged a write that this member has not applied yet.
-        Leadership.require(context.member().catchUp());
+        BackupLeadership.require(context.member().catchUp());
         Journal.Place end = context.journal().awaitEnd();
         if (end == null) {
             throw new IOException("this member has just received a snapshot; try again");
@@ -175,14 +175,14 @@ public final class Backup {
 
     /** Any thread. */
     public BackupStatus status() {
-        Shift shift = progress.shift;
-        Shift.Proof proof = progress.proof();
+        WriterSession session = progress.session;
+        WriterSession.Proof proof = progress.proof();
         Moment restorable = progress.restorable();
         Copy copy = proof == null ? null : proof.copy();
         Moment checked = proof == null ? null : proof.reached();
         return new BackupStatus(
                 context.member().leads(),
-                shift == null ? "" : shift.label.history(),
+                session == null ? "" : session.label.history(),
                 archive.keyId(),
                 restorable == null ? 0 : restorable.revision(),
                 restorable == null ? "" : restorable.time(),

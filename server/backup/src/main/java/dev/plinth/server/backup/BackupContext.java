@@ -11,16 +11,16 @@ import org.jspecify.annotations.Nullable;
  * @param shared null for the main store
  */
 record BackupContext(
-        Leadership member,
+        BackupLeadership member,
         Journal journal,
-        Schedule schedule,
+        BackupSchedule schedule,
         Clock clock,
         RandomGenerator random,
-        Progress progress,
+        BackupProgress progress,
         BackupMetrics metrics,
         Log log,
         Backup.@Nullable Shared shared) {
-    Schedule.Pace pace() {
+    BackupSchedule.Pace pace() {
         return schedule.pace();
     }
 

@@ -33,7 +33,8 @@ final class BackupExtension implements MemberExtension {
     /** Beyond the quota: for the log, and for the time until an alarm stops writes. */
     private static final long RESERVE_BYTES = 512L << 20;
 
-    private record Opened(Target target, Function<Target, Archive> archives, Schedule.Pace pace) {}
+    private record Opened(
+            Target target, Function<Target, Archive> archives, BackupSchedule.Pace pace) {}
 
     private final BackupConfig settings;
     private final Map<String, String> environment;
@@ -71,7 +72,7 @@ final class BackupExtension implements MemberExtension {
                 new Backup(
                         journal,
                         () -> opened.archives().apply(opened.target()),
-                        Schedule.of(settings, opened.pace()),
+                        BackupSchedule.of(settings, opened.pace()),
                         record(member, journal, new SecureRandom()));
         share(() ->
                 new SharedBackups(
@@ -174,7 +175,9 @@ final class BackupExtension implements MemberExtension {
             return new Opened(
                     target,
                     folder -> new Archive(folder, libraries, keys),
-                    target instanceof FileTarget ? Schedule.Pace.DIRECTORY : Schedule.Pace.BUCKET);
+                    target instanceof FileTarget
+                            ? BackupSchedule.Pace.DIRECTORY
+                            : BackupSchedule.Pace.BUCKET);
         } catch (IOException e) {
             throw new StartException(flag + ": " + Failures.text(e), e);
         }

@@ -14,7 +14,7 @@ final class BackupMetrics {
     final Counter writtenBytes;
     final Counter histories;
 
-    BackupMetrics(Metrics metrics, Leadership member, Progress progress) {
+    BackupMetrics(Metrics metrics, BackupLeadership member, BackupProgress progress) {
         metrics.gauge(
                 "plinth_backup_in_charge",
                 "1 if this member makes the backup, otherwise 0.",
@@ -51,7 +51,7 @@ final class BackupMetrics {
         return moment == null ? 0 : moment.revision();
     }
 
-    private static long copySeconds(Shift.@Nullable Proof proof) {
+    private static long copySeconds(WriterSession.@Nullable Proof proof) {
         Copy copy = proof == null ? null : proof.copy();
         return copy == null ? 0 : TimeUnit.MILLISECONDS.toSeconds(copy.ready().millis());
     }

@@ -2,14 +2,14 @@ package dev.plinth.server.backup;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.BackupHistory;
 import dev.plinth.server.backup.archive.BadObjectException;
-import dev.plinth.server.backup.archive.Catalog;
 import dev.plinth.server.backup.archive.Chunk;
 import dev.plinth.server.backup.archive.Copy;
-import dev.plinth.server.backup.archive.Draft;
-import dev.plinth.server.backup.archive.History;
+import dev.plinth.server.backup.archive.CopyDraft;
 import dev.plinth.server.backup.archive.Ids;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.SegmentListing;
 import dev.plinth.server.backup.archive.ShareExceededException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -19,12 +19,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes the full copies of a shift, one part in each step. After a failure it repeats only that
- * part, and it resumes the copy that an earlier leader has left. One thread, and one shift.
+ * Makes the full copies of a session, one part in each step. After a failure it repeats only that
+ * part, and it resumes the copy that an earlier leader has left. One thread, and one session.
  */
 final class Copier {
     private static final class Job {
-        private final Draft draft;
+        private final CopyDraft draft;
         private final DatabaseScan scan;
 
         /** The scan must wait for this. */
@@ -38,7 +38,7 @@ final class Copier {
 
         private @Nullable Moment ready;
 
-        Job(Draft draft, DatabaseScan scan, CompletableFuture<Void> prepared) {
+        Job(CopyDraft draft, DatabaseScan scan, CompletableFuture<Void> prepared) {
             this.draft = draft;
             this.scan = scan;
             this.prepared = prepared;
@@ -58,7 +58,7 @@ final class Copier {
         }
     }
 
-    private final Shift shift;
+    private final WriterSession session;
     private final Supplier<Backend> backend;
     private final Archive archive;
     private final BackupContext context;
@@ -73,18 +73,18 @@ final class Copier {
     private boolean isWaiting;
 
     /** The proof from before the last copy, which says nothing about the next one. */
-    private Shift.@Nullable Proof outdated;
+    private WriterSession.@Nullable Proof outdated;
 
     /**
      * @param onCopy runs after each complete copy
      */
     Copier(
-            Shift shift,
+            WriterSession session,
             Supplier<Backend> backend,
             Archive archive,
             BackupContext context,
             Runnable onCopy) {
-        this.shift = shift;
+        this.session = session;
         this.backend = backend;
         this.archive = archive;
         this.context = context;
@@ -92,7 +92,7 @@ final class Copier {
     }
 
     /** The copy in progress; null if there is none. */
-    @Nullable Draft running() {
+    @Nullable CopyDraft running() {
         return job == null ? null : job.draft;
     }
 
@@ -158,7 +158,7 @@ final class Copier {
     }
 
     private boolean isDue() {
-        Shift.Proof proof = shift.proof;
+        WriterSession.Proof proof = session.proof;
         if (proof == null || proof.equals(outdated)) {
             return false;
         }
@@ -168,7 +168,7 @@ final class Copier {
         }
 
         return newest.start().index() < context.progress().wantedCopy.get()
-                || (isOld(newest) && newest.ready().index() < shift.uploaded.moment().index());
+                || (isOld(newest) && newest.ready().index() < session.uploaded.moment().index());
     }
 
     private boolean isOld(Copy copy) {
@@ -205,9 +205,9 @@ final class Copier {
         return true;
     }
 
-    private Draft draft(Moment start, List<Copy.Run> earlier) {
-        return new Draft(
-                shift.segment,
+    private CopyDraft draft(Moment start, List<Copy.Run> earlier) {
+        return new CopyDraft(
+                session.segment,
                 Ids.make(context.clock().wallMillis(), context.random()),
                 start,
                 earlier);
@@ -219,12 +219,13 @@ final class Copier {
 
     /** Null if there is nothing to resume. */
     private @Nullable Job resume(Backend database) throws IOException {
-        Catalog catalog = new Catalog(archive);
-        History history = catalog.history(catalog.segment(shift.segment));
-        Draft left = newestDraft(history);
+        SegmentListing catalog = new SegmentListing(archive);
+        BackupHistory history = catalog.history(catalog.segment(session.segment));
+        CopyDraft left = newestDraft(history);
         if (left == null
-                || !shift.hasOwnKeySince(history, left.start())
-                || history.follow(left.start(), _ -> true).index() < shift.first.moment().index()) {
+                || !session.hasOwnKeySince(history, left.start())
+                || history.follow(left.start(), _ -> true).index()
+                        < session.first.moment().index()) {
             return null;
         }
         List<Copy.Run> runs = new ArrayList<>(left.earlier());
@@ -238,12 +239,12 @@ final class Copier {
                 .info(
                         "resuming a full copy for the backup",
                         "history",
-                        shift.label.history(),
+                        session.label.history(),
                         "parts",
                         runs.stream().mapToInt(Copy.Run::parts).sum());
         // The stored parts may lack a deletion that their writer had compacted away. The key would
         // come back unless the older values are gone here too.
-        Leadership member = context.member();
+        BackupLeadership member = context.member();
         return new Job(
                 draft(left.start(), runs),
                 scan,
@@ -260,17 +261,17 @@ final class Copier {
     }
 
     /** The draft that has come furthest among those that began after the newest copy. */
-    private @Nullable Draft newestDraft(History history) throws IOException {
+    private @Nullable CopyDraft newestDraft(BackupHistory history) throws IOException {
         List<Copy> copies = history.latestCopies();
         long afterIndex = copies.isEmpty() ? 0 : copies.getLast().start().index();
-        Draft newest = null;
-        for (History.Stretch stretch : history.since(afterIndex)) {
+        CopyDraft newest = null;
+        for (BackupHistory.Stretch stretch : history.since(afterIndex)) {
             String segment = stretch.segment().name();
             // One that goes on without us may have parts from another cluster.
             boolean isOwn =
                     stretch.limit() == null || stretch.reaches(stretch.segment().endIndex());
             for (String id : isOwn ? archive.drafts(segment) : List.<String>of()) {
-                Draft draft = archive.draft(segment, id);
+                CopyDraft draft = archive.draft(segment, id);
                 if (draft != null
                         && draft.start().index() > afterIndex
                         && (newest == null || isFurther(draft, newest))) {
@@ -281,7 +282,7 @@ final class Copier {
         return newest;
     }
 
-    private static boolean isFurther(Draft one, Draft other) {
+    private static boolean isFurther(CopyDraft one, CopyDraft other) {
         return one.start().index() == other.start().index()
                 ? one.earlier().size() > other.earlier().size()
                 : one.start().index() > other.start().index();
@@ -292,7 +293,7 @@ final class Copier {
         if (part == null) {
             // A scan that has failed halfway cannot go on.
             job = null;
-            Leadership.require(running.prepared);
+            BackupLeadership.require(running.prepared);
             part = running.scan.nextPart();
             running.part = part;
             job = running;
@@ -316,7 +317,7 @@ final class Copier {
     }
 
     private boolean complete(Job running, Moment ready) throws IOException {
-        if (shift.uploaded.moment().index() < ready.index()) {
+        if (session.uploaded.moment().index() < ready.index()) {
             context.progress().wantedUpload.accumulateAndGet(ready.index(), Math::max);
             return false;
         }
@@ -330,13 +331,13 @@ final class Copier {
                 .info(
                         "finished a full copy for the backup",
                         "history",
-                        shift.label.history(),
+                        session.label.history(),
                         "revision",
                         ready.revision(),
                         "parts",
                         parts());
         job = null;
-        outdated = shift.proof;
+        outdated = session.proof;
         onCopy.run();
         return true;
     }

@@ -9,7 +9,7 @@ import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.Scan;
 import dev.plinth.pagestore.UsedPages;
 import dev.plinth.server.backup.archive.Chunk;
-import dev.plinth.server.backup.archive.Records;
+import dev.plinth.server.backup.archive.RecordFormat;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -70,7 +70,7 @@ final class DatabaseScan {
      */
     boolean resumeAfter(String name, byte[] content) throws IOException {
         List<MemorySegment> revisions = new ArrayList<>();
-        Records.rows(
+        RecordFormat.rows(
                 name,
                 ByteBuffer.wrap(content),
                 (bucket, rowKey, _) -> {
@@ -159,7 +159,7 @@ final class DatabaseScan {
     private int load(Cursor cursor) {
         cursor.key(key);
         cursor.value(value);
-        return Records.ROW_BYTES + key.length() + value.length();
+        return RecordFormat.ROW_BYTES + key.length() + value.length();
     }
 
     private void add(SchemaBucket bucket, Cursor cursor) {
@@ -167,7 +167,7 @@ final class DatabaseScan {
         if (part.capacity() < needed) {
             part = ByteBuffer.allocate(needed + Math.min(needed, partBytes / 4)).put(part.flip());
         }
-        Records.putRow(part, bucket, key.length(), value.length());
+        RecordFormat.putRow(part, bucket, key.length(), value.length());
         key.copyTo(0, part.array(), part.position(), key.length());
         value.copyTo(0, part.array(), part.position() + key.length(), value.length());
         part.position(needed);

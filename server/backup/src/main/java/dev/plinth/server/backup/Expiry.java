@@ -1,15 +1,15 @@
 package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Archive;
-import dev.plinth.server.backup.archive.Catalog;
+import dev.plinth.server.backup.archive.BackupHistory;
 import dev.plinth.server.backup.archive.Copy;
-import dev.plinth.server.backup.archive.Draft;
-import dev.plinth.server.backup.archive.History;
+import dev.plinth.server.backup.archive.CopyDraft;
+import dev.plinth.server.backup.archive.Delta;
 import dev.plinth.server.backup.archive.Ids;
-import dev.plinth.server.backup.archive.Label;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.backup.archive.Piece;
 import dev.plinth.server.backup.archive.Segment;
+import dev.plinth.server.backup.archive.SegmentLabel;
+import dev.plinth.server.backup.archive.SegmentListing;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -42,19 +42,19 @@ final class Expiry {
         @Nullable String next() throws IOException;
     }
 
-    private final Shift shift;
+    private final WriterSession session;
     private final Archive archive;
     private final BackupContext context;
-    private final Catalog catalog;
+    private final SegmentListing catalog;
     private final long nowMillis;
     private final long cutMillis;
     private final long abandonedMillis;
 
-    Expiry(Shift shift, Archive archive, BackupContext context) {
-        this.shift = shift;
+    Expiry(WriterSession session, Archive archive, BackupContext context) {
+        this.session = session;
         this.archive = archive;
         this.context = context;
-        this.catalog = new Catalog(archive);
+        this.catalog = new SegmentListing(archive);
         this.nowMillis = context.clock().wallMillis();
         this.cutMillis = nowMillis - context.schedule().retentionMillis();
         this.abandonedMillis = nowMillis - context.pace().beatsMillis(ABANDONED_BEATS);
@@ -66,9 +66,9 @@ final class Expiry {
      * @param proven the copy on which the reported revision rests
      * @param running the copy in progress
      */
-    List<Names> plan(@Nullable Copy proven, @Nullable Draft running) throws IOException {
-        Segment own = catalog.segment(shift.segment);
-        shift.requireLabel(own.label());
+    List<Names> plan(@Nullable Copy proven, @Nullable CopyDraft running) throws IOException {
+        Segment own = catalog.segment(session.segment);
+        session.requireLabel(own.label());
         List<Segment> managed = managed(own);
         Set<Copy> kept = kept(managed, own);
         if (proven != null) {
@@ -105,12 +105,12 @@ final class Expiry {
                     segment.copies().isEmpty() && endMillis(segment) > abandonedMillis;
             if (afterIndex != null || !mayAwaitCopy) {
                 plan.add(each(leftovers(segment.name(), neededRuns, finishedRuns)));
-                plan.add(pieces(segment.name(), afterIndex == null ? Long.MAX_VALUE : afterIndex));
+                plan.add(deltas(segment.name(), afterIndex == null ? Long.MAX_VALUE : afterIndex));
             }
             if (afterIndex == null
                     && !mayAwaitCopy
                     && (segment.label() != null || segment.damage() != null)) {
-                plan.add(each(List.of(Label.name(segment.name()))));
+                plan.add(each(List.of(SegmentLabel.name(segment.name()))));
             }
         }
         return plan;
@@ -134,7 +134,7 @@ final class Expiry {
         List<Segment> managed = new ArrayList<>();
         Set<Segment> shared = new HashSet<>();
         for (Segment segment : catalog.segments()) {
-            History history = catalog.history(segment);
+            BackupHistory history = catalog.history(segment);
             if (past.contains(segment)
                     || segment.label() == null
                     || lastSigns.getOrDefault(history.name(), nowMillis) < forgottenMillis) {
@@ -150,12 +150,12 @@ final class Expiry {
     }
 
     private boolean isPast(Segment earlier, Segment later) throws IOException {
-        Label label = later.label();
+        SegmentLabel label = later.label();
         if (label == null || !label.seen().containsKey(earlier.name())) {
             return false;
         }
         if (!catalog.succeeds(later, earlier)) {
-            return catalog.overtakes(catalog.segment(shift.segment), earlier);
+            return catalog.overtakes(catalog.segment(session.segment), earlier);
         }
         return earlier.endIndex() <= label.own().index()
                 || endMillis(earlier) < nowMillis - context.pace().beatsMillis(SILENT_BEATS);
@@ -198,11 +198,11 @@ final class Expiry {
 
     /** For each segment that stays, the index after which its changes are needed. */
     private Map<String, Long> neededChanges(
-            List<Segment> managed, Segment own, Set<Copy> kept, @Nullable Draft running)
+            List<Segment> managed, Segment own, Set<Copy> kept, @Nullable CopyDraft running)
             throws IOException {
         Map<String, Long> needed = new HashMap<>();
         for (Segment segment : managed) {
-            History history = catalog.history(segment);
+            BackupHistory history = catalog.history(segment);
             long afterIndex =
                     history.copies().stream()
                             .filter(kept::contains)
@@ -214,7 +214,7 @@ final class Expiry {
             }
             if (afterIndex != Long.MAX_VALUE) {
                 // One earlier, because a copy may lie in the segment that ends with its start.
-                for (History.Stretch stretch : history.since(afterIndex - 1)) {
+                for (BackupHistory.Stretch stretch : history.since(afterIndex - 1)) {
                     needed.merge(stretch.segment().name(), afterIndex, Math::min);
                 }
             }
@@ -229,7 +229,7 @@ final class Expiry {
         for (String id : archive.drafts(segment)) {
             if (finished.contains(id)
                     || (!needed.contains(id) && Ids.isOlder(id, abandonedMillis))) {
-                names.add(Draft.name(segment, id));
+                names.add(CopyDraft.name(segment, id));
             }
         }
         for (Archive.Part part : archive.parts(segment)) {
@@ -242,11 +242,11 @@ final class Expiry {
         return names;
     }
 
-    private Names pieces(String segment, long upToIndex) {
-        Archive.Pieces pieces = archive.pieces(segment, 0);
+    private Names deltas(String segment, long upToIndex) {
+        Archive.Deltas deltas = archive.deltas(segment, 0);
         return () -> {
-            Piece piece = pieces.next();
-            return piece != null && piece.last().index() <= upToIndex ? piece.name() : null;
+            Delta delta = deltas.next();
+            return delta != null && delta.last().index() <= upToIndex ? delta.name() : null;
         };
     }
 

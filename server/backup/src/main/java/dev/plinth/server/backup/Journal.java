@@ -7,7 +7,7 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.server.backup.archive.Chunk;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.backup.archive.Records;
+import dev.plinth.server.backup.archive.RecordFormat;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.walio.io.Clock;
 import java.lang.foreign.MemorySegment;
@@ -19,7 +19,7 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the latest entries have written to the database, in the format of a piece. Every member
+ * What the latest entries have written to the database, in the format of a delta. Every member
  * keeps one, so a new leader has the changes that the old one did not upload.
  *
  * <p>It has a limited size and never makes the apply loop wait for the target: new entries
@@ -61,8 +61,8 @@ public final class Journal implements ChangeListener {
     private long entryBytes;
 
     // Guarded by this.
-    private final Ring ring;
-    private final ByteBuffer header = ByteBuffer.allocate(Records.ENTRY_BYTES);
+    private final RingBuffer ring;
+    private final ByteBuffer header = ByteBuffer.allocate(RecordFormat.ENTRY_BYTES);
     private final MemorySegment headerMemory = MemorySegment.ofArray(header.array());
     private Backend followed;
     private long oldest;
@@ -87,10 +87,10 @@ public final class Journal implements ChangeListener {
      */
     public Journal(
             Supplier<Backend> backend, KeyValueStore store, Clock clock, MemorySegment memory) {
-        this(backend, store, clock, new FlatRing(memory));
+        this(backend, store, clock, new FlatRingBuffer(memory));
     }
 
-    Journal(Supplier<Backend> backend, KeyValueStore store, Clock clock, Ring ring) {
+    Journal(Supplier<Backend> backend, KeyValueStore store, Clock clock, RingBuffer ring) {
         this.backend = backend;
         this.store = store;
         this.clock = clock;
@@ -153,11 +153,13 @@ public final class Journal implements ChangeListener {
 
     private synchronized void record(Backend from, long before, int checksum, long millis) {
         long revision = store.currentRevision();
-        entryBytes = Records.ENTRY_BYTES;
+        entryBytes = RecordFormat.ENTRY_BYTES;
         for (int i = 0; i < rows.size(); i++) {
             Row row = rows.get(i);
             entryBytes +=
-                    Records.ROW_BYTES + row.key.length + (row.value == null ? 0 : row.value.length);
+                    RecordFormat.ROW_BYTES
+                            + row.key.length
+                            + (row.value == null ? 0 : row.value.length);
         }
         for (long main = before + 1; main <= revision; main++) {
             from.visitRevision(main, measure);
@@ -175,13 +177,13 @@ public final class Journal implements ChangeListener {
 
     private void measureRevision(
             long main, int sub, boolean tombstone, MemorySegment memory, int at, int length) {
-        entryBytes += Records.ROW_BYTES + keyBytes(tombstone) + length;
+        entryBytes += RecordFormat.ROW_BYTES + keyBytes(tombstone) + length;
     }
 
     private void appendRevision(
             long main, int sub, boolean tombstone, MemorySegment memory, int at, int length) {
-        Records.putRow(header.clear(), SchemaBucket.KEY, keyBytes(tombstone), length);
-        ring.append(headerMemory, 0, Records.ROW_BYTES);
+        RecordFormat.putRow(header.clear(), SchemaBucket.KEY, keyBytes(tombstone), length);
+        ring.append(headerMemory, 0, RecordFormat.ROW_BYTES);
         RevisionKey.write(revisionKey, main, sub);
         ring.append(revisionKeyMemory, 0, keyBytes(tombstone));
         ring.append(memory, at, length);
@@ -193,9 +195,9 @@ public final class Journal implements ChangeListener {
 
     private void appendRow(Row row) {
         byte[] value = row.value;
-        int valueBytes = value == null ? Records.DELETED : value.length;
-        Records.putRow(header.clear(), row.bucket, row.key.length, valueBytes);
-        ring.append(headerMemory, 0, Records.ROW_BYTES);
+        int valueBytes = value == null ? RecordFormat.DELETED : value.length;
+        RecordFormat.putRow(header.clear(), row.bucket, row.key.length, valueBytes);
+        ring.append(headerMemory, 0, RecordFormat.ROW_BYTES);
         ring.append(MemorySegment.ofArray(row.key), 0, row.key.length);
         if (value != null) {
             ring.append(MemorySegment.ofArray(value), 0, value.length);
@@ -204,7 +206,7 @@ public final class Journal implements ChangeListener {
 
     /** Makes room for an entry and writes its start. */
     private void begin(int size, long index, int checksum, long revision, long millis) {
-        while (ring.end() + Math.max(size, Records.ENTRY_BYTES) - oldest > ring.capacity()) {
+        while (ring.end() + Math.max(size, RecordFormat.ENTRY_BYTES) - oldest > ring.capacity()) {
             oldest = loadHeader(oldest);
         }
         ring.release(oldest);
@@ -214,8 +216,8 @@ public final class Journal implements ChangeListener {
             olderMark = newerMark;
             newerMark = newest;
         }
-        Records.putEntry(header.clear(), size, index, checksum, revision, millis);
-        ring.append(headerMemory, 0, Records.ENTRY_BYTES);
+        RecordFormat.putEntry(header.clear(), size, index, checksum, revision, millis);
+        ring.append(headerMemory, 0, RecordFormat.ENTRY_BYTES);
     }
 
     /**
@@ -224,7 +226,7 @@ public final class Journal implements ChangeListener {
      * @param content all its rows; null if they are lost
      */
     synchronized void restore(Moment moment, @Nullable Chunk content) {
-        int size = content == null ? HOLE : Records.ENTRY_BYTES + content.length();
+        int size = content == null ? HOLE : RecordFormat.ENTRY_BYTES + content.length();
         boolean fits = size <= ring.capacity() / ENTRY_SHARE;
         begin(
                 fits ? size : HOLE,
@@ -288,25 +290,25 @@ public final class Journal implements ChangeListener {
         }
     }
 
-    /** See {@link Ring#likelyBytes}. */
+    /** See {@link RingBuffer#likelyBytes}. */
     long likelyBytes() {
         return ring.likelyBytes();
     }
 
-    /** See {@link Ring#savedBytes}. */
+    /** See {@link RingBuffer#savedBytes}. */
     long savedBytes() {
         return ring.savedBytes();
     }
 
     /** Reads the start of an entry into {@link #header}. Returns the position of the next one. */
     private long loadHeader(long position) {
-        ring.read(position, headerMemory, Records.ENTRY_BYTES);
-        return position + Math.max(header.getInt(0), Records.ENTRY_BYTES);
+        ring.read(position, headerMemory, RecordFormat.ENTRY_BYTES);
+        return position + Math.max(header.getInt(0), RecordFormat.ENTRY_BYTES);
     }
 
     private Place placeAfter(long position) {
         long next = loadHeader(position);
-        return new Place(Records.moment(header, 0), next);
+        return new Place(RecordFormat.moment(header, 0), next);
     }
 
     private @Nullable Place afterNewest() {
@@ -350,7 +352,7 @@ public final class Journal implements ChangeListener {
         }
         for (long at = oldest; at < ring.end(); ) {
             at = loadHeader(at);
-            Moment moment = Records.moment(header, 0);
+            Moment moment = RecordFormat.moment(header, 0);
             if (moment.index() >= wanted.index()) {
                 return moment.isSameEntry(wanted) ? new Place(wanted, at) : null;
             }
@@ -399,7 +401,7 @@ public final class Journal implements ChangeListener {
         ByteBuffer content = ByteBuffer.wrap(target);
         int last = 0;
         int end = firstBytes;
-        while (length - end >= Records.ENTRY_BYTES
+        while (length - end >= RecordFormat.ENTRY_BYTES
                 && content.getInt(end) != HOLE
                 && content.getInt(end) <= length - end) {
             last = end;
@@ -407,6 +409,6 @@ public final class Journal implements ChangeListener {
         }
         return new Batch(
                 new Chunk(target, end),
-                new Place(Records.moment(content, last), from.position() + end));
+                new Place(RecordFormat.moment(content, last), from.position() + end));
     }
 }

@@ -4,7 +4,7 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.backup.archive.Failures;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.backup.archive.Records;
+import dev.plinth.server.backup.archive.RecordFormat;
 import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
@@ -95,9 +95,11 @@ public final class JournalFile implements AutoCloseable {
                     int leftOut = in.getInt();
                     int start = in.position();
                     int size = in.getInt(start);
-                    Moment moment = Records.moment(in, start);
+                    Moment moment = RecordFormat.moment(in, start);
                     ByteBuffer others =
-                            in.slice(start + Records.ENTRY_BYTES, size - Records.ENTRY_BYTES);
+                            in.slice(
+                                    start + RecordFormat.ENTRY_BYTES,
+                                    size - RecordFormat.ENTRY_BYTES);
                     in.position(start + size);
                     if (moment.index() <= index) {
                         journal.restore(
@@ -201,20 +203,20 @@ public final class JournalFile implements AutoCloseable {
 
     /** Returns the position of the next entry. */
     private long addOutline(long position, long to) throws IOException {
-        int start = show(position, Records.ENTRY_BYTES, to);
+        int start = show(position, RecordFormat.ENTRY_BYTES, to);
         int size = window.getInt(start);
-        Moment moment = Records.moment(window, start);
-        long end = position + Math.max(size, Records.ENTRY_BYTES);
-        long at = position + Records.ENTRY_BYTES;
+        Moment moment = RecordFormat.moment(window, start);
+        long end = position + Math.max(size, RecordFormat.ENTRY_BYTES);
+        long at = position + RecordFormat.ENTRY_BYTES;
         for (int row = -1; row != 0 && at < end; at += row) {
-            row = Records.revisionBytes(window, show(at, Records.ROW_BYTES, to));
+            row = RecordFormat.revisionBytes(window, show(at, RecordFormat.ROW_BYTES, to));
         }
-        int kept = Records.ENTRY_BYTES + (int) (end - at);
+        int kept = RecordFormat.ENTRY_BYTES + (int) (end - at);
         if (block.remaining() < Integer.BYTES + kept) {
             block = ByteBuffer.allocate(block.position() + Integer.BYTES + kept).put(block.flip());
         }
         block.putInt(size == Journal.HOLE ? Journal.HOLE : size - kept);
-        Records.putEntry(
+        RecordFormat.putEntry(
                 block, kept, moment.index(), moment.checksum(), moment.revision(), moment.millis());
         while (at < end) {
             int length = (int) Math.min(end - at, window.capacity());

@@ -136,7 +136,7 @@ final class JournalPool implements AutoCloseable {
     }
 
     /** It reads under its lock, because a page that it gives back goes to another keyspace. */
-    private final class PagedRing implements Ring {
+    private final class PagedRing implements RingBuffer {
         /** The page with a number is at that number modulo the length. */
         private MemorySegment[] pages = new MemorySegment[2];
 

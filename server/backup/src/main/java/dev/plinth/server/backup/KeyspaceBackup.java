@@ -16,23 +16,24 @@ final class KeyspaceBackup {
 
     private final Backup backup;
     private final BackupContext context;
-    private final Progress progress;
-    private final BackupLane uploads;
-    private final BackupLane upkeep;
+    private final BackupProgress progress;
+    private final BackupStepRunner uploads;
+    private final BackupStepRunner maintenance;
     private final AtomicBoolean isAnnouncementNew = new AtomicBoolean();
     private final CompletableFuture<Void> flushed = new CompletableFuture<>();
     private volatile boolean isAnnounced;
     private volatile boolean isStopping;
 
-    KeyspaceBackup(Backup backup, Executor uploading, Executor keeping, BackupLane.Alarms alarms) {
+    KeyspaceBackup(
+            Backup backup, Executor uploading, Executor keeping, BackupStepRunner.Alarms alarms) {
         this.backup = backup;
         this.context = backup.context();
         this.progress = context.progress();
-        this.uploads = new BackupLane(uploading, alarms, () -> guarded(this::upload));
-        this.upkeep = new BackupLane(keeping, alarms, () -> guarded(this::keepUp));
+        this.uploads = new BackupStepRunner(uploading, alarms, () -> guarded(this::upload));
+        this.maintenance = new BackupStepRunner(keeping, alarms, () -> guarded(this::keepUp));
         backup.onHurry(() -> {
             uploads.wake();
-            upkeep.wake();
+            maintenance.wake();
         });
     }
 
@@ -50,7 +51,7 @@ final class KeyspaceBackup {
     /** Checks the target without waiting for the end of the quiescence. */
     void checkSoon() {
         progress.isDoubted.set(true);
-        upkeep.wake();
+        maintenance.wake();
     }
 
     void leaderChanged() {
@@ -61,15 +62,15 @@ final class KeyspaceBackup {
 
     /** Call this after each entry. It does not block. */
     void applied() {
-        Shift shift = progress.shift;
-        if (shift == null) {
+        WriterSession session = progress.session;
+        if (session == null) {
             return;
         }
         // The lag must also grow while all threads hang.
-        if (progress.waitingSinceNanos == Progress.NEVER) {
+        if (progress.waitingSinceNanos == BackupProgress.NEVER) {
             progress.waitingSinceNanos = context.clock().monotonicNanos();
         }
-        if (context.journal().isFilling(shift.uploaded, context.schedule().objectBytes())) {
+        if (context.journal().isFilling(session.uploaded, context.schedule().objectBytes())) {
             uploads.wake();
         } else {
             uploads.wakeInTime();
@@ -92,15 +93,15 @@ final class KeyspaceBackup {
         if (isStopping) {
             backup.stop();
             flushed.complete(null);
-            return Progress.NEVER;
+            return BackupProgress.NEVER;
         }
         if (isAnnouncementNew.getAndSet(false)) {
             backup.announced();
         }
-        Shift before = progress.shift;
+        WriterSession before = progress.session;
         boolean hasWorked = backup.upload();
-        if (hasWorked || !Objects.equals(before, progress.shift)) {
-            upkeep.wake();
+        if (hasWorked || !Objects.equals(before, progress.session)) {
+            maintenance.wake();
         }
         long pauseNanos = backup.pauseUploads();
         return hasWorked ? 0 : pauseNanos;
@@ -108,29 +109,29 @@ final class KeyspaceBackup {
 
     private long keepUp() {
         boolean hasWorked = backup.keepUp();
-        Shift shift = progress.shift;
+        WriterSession session = progress.session;
         if (hasWorked
-                || (shift != null
-                        && (shift.isLost
+                || (session != null
+                        && (session.isLost
                                 || progress.wantedUpload.get()
-                                        > shift.uploaded.moment().index()))) {
+                                        > session.uploaded.moment().index()))) {
             uploads.wake();
         }
-        long pauseNanos = backup.pauseUpkeep();
+        long pauseNanos = backup.pauseMaintenance();
         return hasWorked ? 0 : pauseNanos;
     }
 
     /** Uploads the last changes. The result completes when no step uses the replica any more. */
     CompletableFuture<Void> stop() {
         isStopping = true;
-        Shift shift = progress.shift;
-        if (shift == null || context.journal().bytesAfter(shift.uploaded) == 0) {
+        WriterSession session = progress.session;
+        if (session == null || context.journal().bytesAfter(session.uploaded) == 0) {
             flushed.complete(null);
         } else {
             uploads.wake();
         }
         return CompletableFuture.allOf(
-                upkeep.close().thenRun(backup::stopUpkeep),
+                maintenance.close().thenRun(backup::stopMaintenance),
                 flushed.thenCompose(_ -> uploads.close()));
     }
 

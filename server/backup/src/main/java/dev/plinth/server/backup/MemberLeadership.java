@@ -14,7 +14,8 @@ import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 
 /** The leadership of a real member. */
-public record MemberLeadership(LocalMember member, KeyValueStore store) implements Leadership {
+public record MemberLeadership(LocalMember member, KeyValueStore store)
+        implements BackupLeadership {
     @Override
     public boolean leads() {
         return member.leaderId() == member.memberId();

@@ -1,7 +1,7 @@
 package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Archive;
-import dev.plinth.server.backup.archive.Draft;
+import dev.plinth.server.backup.archive.CopyDraft;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -11,27 +11,27 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes what has expired, after each copy and once an hour. It takes small steps, so that checks
- * go on meanwhile. One thread, and one shift.
+ * go on meanwhile. One thread, and one session.
  */
 final class Retention {
     private static final int PERIOD_BEATS = 60;
     private static final int DELETIONS_PER_STEP = 100;
 
-    private final Shift shift;
+    private final WriterSession session;
     private final Archive archive;
     private final BackupContext context;
     private Deque<Expiry.Names> plan = new ArrayDeque<>();
     private boolean isDue = true;
     private long plannedNanos;
 
-    Retention(Shift shift, Archive archive, BackupContext context) {
-        this.shift = shift;
+    Retention(WriterSession session, Archive archive, BackupContext context) {
+        this.session = session;
         this.archive = archive;
         this.context = context;
     }
 
     /** The time between two runs. */
-    static long periodNanos(Schedule.Pace pace) {
+    static long periodNanos(BackupSchedule.Pace pace) {
         return PERIOD_BEATS * pace.heartbeatNanos();
     }
 
@@ -41,8 +41,8 @@ final class Retention {
     }
 
     /** Does one step, if one is due. Returns whether it has finished a run or deleted something. */
-    boolean doWork(@Nullable Draft running) throws IOException {
-        Shift.Proof proof = shift.proof;
+    boolean doWork(@Nullable CopyDraft running) throws IOException {
+        WriterSession.Proof proof = session.proof;
         if (plan.isEmpty()) {
             if (proof == null
                     || !(isDue || context.hasPassed(periodNanos(context.pace()), plannedNanos))) {
@@ -50,7 +50,7 @@ final class Retention {
             }
             plan =
                     new ArrayDeque<>(
-                            new Expiry(shift, archive, context).plan(proof.copy(), running));
+                            new Expiry(session, archive, context).plan(proof.copy(), running));
             plannedNanos = context.clock().monotonicNanos();
             isDue = false;
         }
@@ -77,7 +77,7 @@ final class Retention {
         }
         if (!names.isEmpty()) {
             // A plan is worthless if the volume has come or gone while it was made.
-            shift.requireLabel(archive);
+            session.requireLabel(archive);
         }
         for (String name : names) {
             archive.delete(name);

@@ -10,7 +10,7 @@ import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.Scan;
 import dev.plinth.pagestore.UsedPages;
 import dev.plinth.server.backup.archive.Chunk;
-import dev.plinth.server.backup.archive.Records;
+import dev.plinth.server.backup.archive.RecordFormat;
 import java.nio.ByteBuffer;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -53,11 +53,11 @@ final class RevisionRows implements AutoCloseable {
         for (; more && rows.position() < bytes; more = cursor.next()) {
             byte[] key = cursor.keyBytes();
             cursor.value(value);
-            int end = rows.position() + Records.ROW_BYTES + key.length + value.length();
+            int end = rows.position() + RecordFormat.ROW_BYTES + key.length + value.length();
             if (RevisionKey.mainOf(key) != revision || end > bytes) {
                 return;
             }
-            Records.putRow(rows, SchemaBucket.KEY, key.length, value.length());
+            RecordFormat.putRow(rows, SchemaBucket.KEY, key.length, value.length());
             value.copyTo(0, rows.put(key).array(), rows.position(), value.length());
             rows.position(end);
         }

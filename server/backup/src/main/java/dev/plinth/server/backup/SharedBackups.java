@@ -39,7 +39,7 @@ public final class SharedBackups implements AutoCloseable {
     public interface Threads extends AutoCloseable {
         Executor uploads();
 
-        Executor upkeep();
+        Executor maintenance();
 
         /** Runs a short task later. */
         Future<?> after(long nanos, Runnable task);
@@ -59,13 +59,13 @@ public final class SharedBackups implements AutoCloseable {
 
     private final Target target;
     private final Function<Target, Archive> archives;
-    private final Schedule schedule;
+    private final BackupSchedule schedule;
     private final Clock clock;
     private final Backup.Shared shared;
     private final JournalPool journals;
     private final Threads threads;
     private final RandomGenerator random;
-    private final BackupLane watching;
+    private final BackupStepRunner watching;
 
     /** With the names of their keyspaces. They keep their order, so that a simulation repeats. */
     private final Map<KeyspaceBackup, String> running =
@@ -81,7 +81,7 @@ public final class SharedBackups implements AutoCloseable {
             BackupConfig settings,
             Target target,
             Function<Target, Archive> archives,
-            Schedule.Pace pace,
+            BackupSchedule.Pace pace,
             Clock clock,
             Metrics metrics) {
         this(settings, target, archives, pace, clock, metrics, new Pools(), new SecureRandom());
@@ -95,24 +95,24 @@ public final class SharedBackups implements AutoCloseable {
             BackupConfig settings,
             Target target,
             Function<Target, Archive> archives,
-            Schedule.Pace pace,
+            BackupSchedule.Pace pace,
             Clock clock,
             Metrics metrics,
             Threads threads,
             RandomGenerator random) {
         this.target = target;
         this.archives = archives;
-        this.schedule = Schedule.of(settings, pace.forKeyspace());
+        this.schedule = BackupSchedule.of(settings, pace.forKeyspace());
         this.clock = clock;
         this.shared = new Backup.Shared(archives.apply(target), new Semaphore(COPIES_AT_ONCE));
         this.journals = new JournalPool(settings.bufferBytes(), clock);
         this.patientFromNanos = clock.monotonicNanos();
         this.threads = threads;
         this.random = random;
-        TargetWatch watch = new TargetWatch(target.within(Archive.KEYSPACES), pace, clock);
+        TargetMonitor watch = new TargetMonitor(target.within(Archive.KEYSPACES), pace, clock);
         this.watching =
-                new BackupLane(
-                        threads.upkeep(),
+                new BackupStepRunner(
+                        threads.maintenance(),
                         threads::after,
                         () -> {
                             watch.turn(running());
@@ -139,7 +139,7 @@ public final class SharedBackups implements AutoCloseable {
         metrics.gauge(
                 "plinth_keyspace_backup_lag_seconds",
                 "The highest plinth_backup_lag_seconds among the keyspaces that this member leads.",
-                () -> progress().mapToDouble(Progress::lagSeconds).max().orElse(0));
+                () -> progress().mapToDouble(BackupProgress::lagSeconds).max().orElse(0));
         metrics.gauge(
                 "plinth_keyspace_backup_failing",
                 "Keyspaces whose backup keeps failing on this member. Its log names them.",
@@ -162,7 +162,7 @@ public final class SharedBackups implements AutoCloseable {
                 .collect(Collectors.toMap(name -> name, _ -> 1.0));
     }
 
-    private Stream<Progress> progress() {
+    private Stream<BackupProgress> progress() {
         return running().keySet().stream().map(each -> each.backup().context().progress());
     }
 
@@ -193,7 +193,8 @@ public final class SharedBackups implements AutoCloseable {
                             BackupExtension.record(replica, journal, random),
                             shared);
             KeyspaceBackup made =
-                    new KeyspaceBackup(backup, threads.uploads(), threads.upkeep(), threads::after);
+                    new KeyspaceBackup(
+                            backup, threads.uploads(), threads.maintenance(), threads::after);
             journals.balance();
             journal.onEntry(() -> {
                 journals.balance();
@@ -255,13 +256,13 @@ public final class SharedBackups implements AutoCloseable {
         private static final long IDLE_SECONDS = 10;
 
         private final ThreadPoolExecutor uploads;
-        private final ThreadPoolExecutor upkeep;
+        private final ThreadPoolExecutor maintenance;
         private final ScheduledThreadPoolExecutor alarms;
 
         Pools() {
             int size = Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_THREAD, 4, 32);
             uploads = pool("changes", size);
-            upkeep = pool("copies", Math.max(2, size / 4));
+            maintenance = pool("copies", Math.max(2, size / 4));
             alarms = new ScheduledThreadPoolExecutor(1, named("alarm"));
             alarms.setRemoveOnCancelPolicy(true);
         }
@@ -289,8 +290,8 @@ public final class SharedBackups implements AutoCloseable {
         }
 
         @Override
-        public Executor upkeep() {
-            return upkeep;
+        public Executor maintenance() {
+            return maintenance;
         }
 
         @Override
@@ -308,7 +309,7 @@ public final class SharedBackups implements AutoCloseable {
         public void close() {
             alarms.shutdownNow();
             uploads.shutdownNow();
-            upkeep.shutdownNow();
+            maintenance.shutdownNow();
         }
     }
 }

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Moves changes from the journal to the target while this member leads. One thread.
  *
- * <p>Only committed entries are uploaded. So a deposed leader does no harm: its pieces overlap with
+ * <p>Only committed entries are uploaded. So a deposed leader does no harm: its deltas overlap with
  * those of its successor, and say the same.
  */
 final class Uploader {
@@ -18,12 +18,12 @@ final class Uploader {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final Archive archive;
-    private final Takeover takeover;
+    private final SegmentChooser segmentChooser;
     private final BackupContext context;
     private final Journal journal;
-    private final Progress progress;
-    private final PieceWriter writer;
-    private final Retries retries;
+    private final BackupProgress progress;
+    private final DeltaWriter writer;
+    private final RetryBackoff retries;
 
     /** The first index that is certainly not before this process's announcement. */
     private volatile long ownFromIndex = Long.MAX_VALUE;
@@ -32,15 +32,15 @@ final class Uploader {
     private long heartbeatNanos;
     private CompletableFuture<Void> heartbeat = CompletableFuture.completedFuture(null);
 
-    Uploader(Archive archive, Takeover takeover, BackupContext context) {
+    Uploader(Archive archive, SegmentChooser segmentChooser, BackupContext context) {
         this.archive = archive;
-        this.takeover = takeover;
+        this.segmentChooser = segmentChooser;
         this.context = context;
         this.journal = context.journal();
         this.progress = context.progress();
-        this.writer = new PieceWriter(archive, context);
+        this.writer = new DeltaWriter(archive, context);
         this.retries =
-                new Retries(
+                new RetryBackoff(
                         "upload changes",
                         Math.min(
                                 context.pace().quiesces()
@@ -63,47 +63,47 @@ final class Uploader {
     /** The time until the next step, unless an entry or a change of the leader comes first. */
     long pauseNanos() {
         if (!context.member().leads() || ownFromIndex == Long.MAX_VALUE) {
-            return Progress.NEVER;
+            return BackupProgress.NEVER;
         }
-        Shift current = progress.shift;
-        if (retries.nanosLeft() != Progress.NEVER) {
+        WriterSession current = progress.session;
+        if (retries.nanosLeft() != BackupProgress.NEVER) {
             return Math.max(POLL_NANOS, retries.nanosLeft());
         }
         if (current == null) {
             return POLL_NANOS;
         }
         return journal.bytesAfter(current.uploaded) == 0
-                ? Progress.NEVER
+                ? BackupProgress.NEVER
                 : context.nanosLeft(context.schedule().intervalNanos(), uploadedNanos);
     }
 
     /** Does one step, if one is due. Returns whether it did. */
     boolean doWork() {
-        Shift last = progress.shift;
+        WriterSession last = progress.session;
         boolean leads = last == null ? context.member().leads() : last.isLedBy(context.member());
         if (!leads || ownFromIndex == Long.MAX_VALUE) {
             finish();
             return false;
         }
-        Shift current = currentShift();
+        WriterSession current = currentSession();
         measure(current);
-        return retries.attempt(() -> current == null ? takeOver() : uploadIfDue(current));
+        return retries.attempt(() -> current == null ? beginSession() : uploadIfDue(current));
     }
 
-    private @Nullable Shift currentShift() {
-        Shift current = progress.shift;
+    private @Nullable WriterSession currentSession() {
+        WriterSession current = progress.session;
         if (current == null || !current.isLost) {
             return current;
         }
         context.metrics().losses.increment();
-        takeover.lost(current);
-        progress.shift = null;
+        segmentChooser.lost(current);
+        progress.session = null;
         return null;
     }
 
     /** Uploads all changes so far, unless the target fails. */
     void flush() {
-        Shift current = progress.shift;
+        WriterSession current = progress.session;
         Journal.Place end = current == null || current.isLost ? null : journal.awaitEnd();
         if (current != null && end != null) {
             boolean isMoving = true;
@@ -113,41 +113,41 @@ final class Uploader {
         }
     }
 
-    /** Uploads what is left, because there may be no successor, and ends the shift. */
+    /** Uploads what is left, because there may be no successor, and ends the session. */
     void finish() {
         flush();
-        takeover.cancel();
+        segmentChooser.cancel();
         retries.forget();
-        progress.shift = null;
-        progress.waitingSinceNanos = Progress.NEVER;
-        progress.brokenSinceNanos = Progress.NEVER;
+        progress.session = null;
+        progress.waitingSinceNanos = BackupProgress.NEVER;
+        progress.brokenSinceNanos = BackupProgress.NEVER;
     }
 
-    private void measure(@Nullable Shift current) {
+    private void measure(@Nullable WriterSession current) {
         long now = context.clock().monotonicNanos();
         if (current != null) {
             progress.waitingSinceNanos =
                     journal.bytesAfter(current.uploaded) == 0
-                            ? Progress.NEVER
+                            ? BackupProgress.NEVER
                             : Math.min(progress.waitingSinceNanos, now);
         }
         if (progress.isWhole()) {
-            progress.brokenSinceNanos = Progress.NEVER;
-        } else if (progress.brokenSinceNanos == Progress.NEVER) {
+            progress.brokenSinceNanos = BackupProgress.NEVER;
+        } else if (progress.brokenSinceNanos == BackupProgress.NEVER) {
             progress.brokenSinceNanos = Math.min(progress.waitingSinceNanos, now);
         }
     }
 
-    private boolean takeOver() throws IOException {
-        Shift begun = takeover.step(ownFromIndex);
+    private boolean beginSession() throws IOException {
+        WriterSession begun = segmentChooser.step(ownFromIndex);
         heartbeatNanos = context.clock().monotonicNanos();
         uploadedNanos = heartbeatNanos - context.schedule().intervalNanos();
-        progress.shift = begun;
+        progress.session = begun;
         return begun != null;
     }
 
-    private boolean uploadIfDue(Shift current) throws IOException {
-        Schedule schedule = context.schedule();
+    private boolean uploadIfDue(WriterSession current) throws IOException {
+        BackupSchedule schedule = context.schedule();
         if (journal.bytesAfter(current.uploaded) == 0) {
             beatIfDue();
             return false;
@@ -170,11 +170,11 @@ final class Uploader {
         }
     }
 
-    private boolean upload(Shift current) throws IOException {
+    private boolean upload(WriterSession current) throws IOException {
         long startNanos = context.clock().monotonicNanos();
         Journal.Place from = current.uploaded;
         long bytes = journal.bytesAfter(from);
-        PieceWriter.Written written = writer.write(current.segment, from, bytes);
+        DeltaWriter.Written written = writer.write(current.segment, from, bytes);
         if (written == null) {
             context.log()
                     .warn(
@@ -183,14 +183,14 @@ final class Uploader {
                             current.label.history(),
                             "last-revision",
                             from.moment().revision());
-            progress.shift = null;
+            progress.session = null;
             return false;
         }
         if (context.pace().checksEachUpload()) {
             current.requireLabel(archive);
         }
         current.uploaded = written.end();
-        current.pieces.incrementAndGet();
+        current.deltas.incrementAndGet();
         heartbeatNanos = startNanos;
         if (written.end().position() == from.position() + bytes) {
             uploadedNanos = startNanos;

@@ -265,13 +265,16 @@ public enum PlantedBug {
 
     /** A leader checks that the backup has a copy, and takes the changes since for granted. */
     BACKUP_TRUSTS_ITS_UPLOADS(
-            in("dev.plinth.server.backup.Auditor", "prove", withSecondArgumentFor("follow")),
-            in("dev.plinth.server.backup.Shift", "requireLabel", atStart(CodeBuilder::return_))),
+            in("dev.plinth.server.backup.BackupVerifier", "prove", withSecondArgumentFor("follow")),
+            in(
+                    "dev.plinth.server.backup.WriterSession",
+                    "requireLabel",
+                    atStart(CodeBuilder::return_))),
 
     /** A leader builds on a copy that was made with another key. */
     BACKUP_TRUSTS_OTHER_KEYS(
-            in("dev.plinth.server.backup.Shift", "hasOwnKeySince", returningTrue()),
-            in("dev.plinth.server.backup.Auditor", "isReadable", returningTrue())),
+            in("dev.plinth.server.backup.WriterSession", "hasOwnKeySince", returningTrue()),
+            in("dev.plinth.server.backup.BackupVerifier", "isReadable", returningTrue())),
 
     /** A new member refuses its own database if that does not have its addition yet. */
     NEW_MEMBER_REFUSES_EARLY_DATABASE(

@@ -9,10 +9,10 @@ import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.Failures;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Target;
-import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.HistoryChoice.Extent;
-import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.walio.io.Clock;
@@ -39,7 +39,7 @@ public record BackupKeyspaces(
         Console console,
         Target target,
         Function<Target, Archive> archives,
-        Goal goal,
+        RestoreGoal goal,
         Moment reached,
         long gapEndMillis,
         String fromFlags)
@@ -55,9 +55,9 @@ public record BackupKeyspaces(
      * Until when the main store's backup lacks what followed the restored state. Whatever happened
      * after that belongs to a state that the operator could have chosen.
      */
-    public static long gapEndMillis(HistoryChoice main, Goal goal, Moment reached)
+    public static long gapEndMillis(HistoryChoice main, RestoreGoal goal, Moment reached)
             throws IOException {
-        if (!goal.equals(Goal.NEWEST)) {
+        if (!goal.equals(RestoreGoal.NEWEST)) {
             return Long.MIN_VALUE;
         }
         long end = Long.MAX_VALUE;
@@ -199,7 +199,9 @@ public record BackupKeyspaces(
                     new DatabaseBuilder(disk, database, StoppedReplicas.DATABASE)) {
                 Moment state;
                 try {
-                    state = new Replay(archive, extent.history(), goal, builder, observer).run();
+                    state =
+                            new BackupReplay(archive, extent.history(), goal, builder, observer)
+                                    .run();
                 } catch (IOException e) {
                     throw lacking(folder, e);
                 }
@@ -211,7 +213,7 @@ public record BackupKeyspaces(
         }
     }
 
-    private final class Observer implements Replay.Observer {
+    private final class Observer implements BackupReplay.Observer {
         private final String title;
         private final ProgressLines lines;
 

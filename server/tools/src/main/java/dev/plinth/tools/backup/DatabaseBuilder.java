@@ -15,7 +15,7 @@ import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * as after a crash. That needs the index of all keys, so it only happens when the file has doubled,
  * and at the end.
  */
-public final class DatabaseBuilder implements Replay.Receiver, AutoCloseable {
+public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseable {
     private static final double FILL_PERCENT = 0.9;
     private static final long COMPACT_BYTES_MIN = 512L << 20;
     private static final StoreOptions AT_FULL_SPEED = new StoreOptions(1000, 0, 64 << 20);

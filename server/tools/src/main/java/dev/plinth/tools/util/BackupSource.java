@@ -14,9 +14,9 @@ import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Libraries;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Target;
-import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.HistoryChoice;
-import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.tools.backup.BackupKeyspaces;
 import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.ProgressLines;
@@ -33,7 +33,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** The backup that a command's flags name, opened for reading. It also shows the progress. */
-final class BackupSource implements Replay.Observer {
+final class BackupSource implements BackupReplay.Observer {
     /** The flags that say where the backup is. */
     static final List<Flag> FLAGS =
             List.of(
@@ -65,7 +65,7 @@ final class BackupSource implements Replay.Observer {
     private final WorkProgress progress;
     private final ProgressLines lines;
     private @Nullable HistoryChoice choice;
-    private @Nullable Goal goal;
+    private @Nullable RestoreGoal goal;
     private boolean mayBeIdle;
 
     private BackupSource(
@@ -149,14 +149,14 @@ final class BackupSource implements Replay.Observer {
     }
 
     /** Replays the backup up to the moment that the flags choose, and says which one that is. */
-    Moment replay(Replay.Receiver receiver) throws IOException, ToolFailure {
-        Goal wanted = goal();
+    Moment replay(BackupReplay.Receiver receiver) throws IOException, ToolFailure {
+        RestoreGoal wanted = goal();
         boolean acceptsEnd = mayBeIdle && wanted.millis() <= clock.wallMillis();
         if (acceptsEnd) {
             choice().allowIdleEnd();
         }
         HistoryChoice.Extent chosen = choice().choose(flags.text("history"), wanted, this::warn);
-        Moment reached = new Replay(archive, chosen.history(), wanted, receiver, this).run();
+        Moment reached = new BackupReplay(archive, chosen.history(), wanted, receiver, this).run();
         endProgress();
         if (acceptsEnd && chosen.last().millis() < wanted.millis()) {
             warn(
@@ -170,12 +170,15 @@ final class BackupSource implements Replay.Observer {
 
     /** Whether no flag chooses a history or a moment. */
     boolean isNewest() throws ToolFailure {
-        return goal().equals(Goal.NEWEST) && flags.text("history").isEmpty();
+        return goal().equals(RestoreGoal.NEWEST) && flags.text("history").isEmpty();
     }
 
     /** The keyspaces that belong to a state of the main store. A revision stands for its time. */
     KeyspaceSource keyspaces(Disk disk, Moment reached) throws IOException, ToolFailure {
-        Goal wanted = goal().revision() == Goal.ANY ? goal() : new Goal(Goal.ANY, reached.millis());
+        RestoreGoal wanted =
+                goal().revision() == RestoreGoal.ANY
+                        ? goal()
+                        : new RestoreGoal(RestoreGoal.ANY, reached.millis());
         String keyFile = flags.text("key-file");
         return new BackupKeyspaces(
                 disk,
@@ -197,32 +200,33 @@ final class BackupSource implements Replay.Observer {
     }
 
     /** A time such as "5m ago" must not move between two stores. */
-    private Goal goal() throws ToolFailure {
+    private RestoreGoal goal() throws ToolFailure {
         if (goal == null) {
             goal = readGoal();
         }
         return goal;
     }
 
-    private Goal readGoal() throws ToolFailure {
+    private RestoreGoal readGoal() throws ToolFailure {
         if (flags.isGiven("to-revision") && flags.isGiven("to-time")) {
             throw ToolFailure.arguments("give either --to-revision or --to-time");
         }
         if (flags.isGiven("to-revision")) {
             long revision = flags.number("to-revision");
-            if (revision < 1 || revision == Goal.ANY) {
+            if (revision < 1 || revision == RestoreGoal.ANY) {
                 throw ToolFailure.arguments("--to-revision must be a revision, from 1 on");
             }
-            return new Goal(revision, Goal.ANY);
+            return new RestoreGoal(revision, RestoreGoal.ANY);
         }
         if (!flags.isGiven("to-time")) {
-            return Goal.NEWEST;
+            return RestoreGoal.NEWEST;
         }
         String text = flags.text("to-time");
         try {
             Instant now = Instant.ofEpochMilli(clock.wallMillis());
-            return new Goal(
-                    Goal.ANY, TimeText.parse(text, now, ZoneId.systemDefault()).toEpochMilli());
+            return new RestoreGoal(
+                    RestoreGoal.ANY,
+                    TimeText.parse(text, now, ZoneId.systemDefault()).toEpochMilli());
         } catch (IllegalArgumentException e) {
             throw ToolFailure.arguments("--to-time \"" + text + "\": " + e.getMessage());
         }

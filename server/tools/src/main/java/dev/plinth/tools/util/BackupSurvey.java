@@ -10,7 +10,7 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.restore.ContentCheck;
 import dev.plinth.server.backup.restore.HistoryChoice.Extent;
-import dev.plinth.server.backup.restore.HistorySurvey;
+import dev.plinth.server.backup.restore.HistorySummary;
 import dev.plinth.server.observability.ByteSizes;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.tools.print.Table;
@@ -34,7 +34,7 @@ record BackupSurvey(Console console) {
                     "size",
                     "cluster");
 
-    private record Found(Extent extent, ContentCheck check, HistorySurvey survey) {}
+    private record Found(Extent extent, ContentCheck check, HistorySummary survey) {}
 
     private record Size(String store, long bytes) {}
 
@@ -128,7 +128,7 @@ record BackupSurvey(Console console) {
                     new Found(
                             extent,
                             check,
-                            HistorySurvey.of(source.archive(), extent.history(), check)));
+                            HistorySummary.of(source.archive(), extent.history(), check)));
         }
         source.endProgress();
         console.print(isJson ? json(all) : table(all));
@@ -154,7 +154,7 @@ record BackupSurvey(Console console) {
         List<List<String>> rows = new ArrayList<>();
         for (Found found : all) {
             String size = ByteSizes.text(found.survey().bytes());
-            for (HistorySurvey.Span span : found.survey().spans()) {
+            for (HistorySummary.Span span : found.survey().spans()) {
                 rows.add(
                         List.of(
                                 found.extent().name(),
@@ -175,7 +175,7 @@ record BackupSurvey(Console console) {
     private static String json(List<Found> all) {
         JsonArray spans = new JsonArray();
         for (Found found : all) {
-            for (HistorySurvey.Span span : found.survey().spans()) {
+            for (HistorySummary.Span span : found.survey().spans()) {
                 JsonObject one = new JsonObject();
                 one.addProperty("history", found.extent().name());
                 one.addProperty("firstRevision", span.first().revision());

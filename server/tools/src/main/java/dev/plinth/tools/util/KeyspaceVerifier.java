@@ -10,11 +10,11 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.Failures;
+import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.ContentCheck;
-import dev.plinth.server.backup.restore.Goal;
 import dev.plinth.server.backup.restore.HistoryChoice;
-import dev.plinth.server.backup.restore.HistorySurvey;
-import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.backup.restore.HistorySummary;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.io.IOException;
@@ -67,8 +67,15 @@ record KeyspaceVerifier(BackupSource source, Console console) {
         Map<String, String> wanted = new TreeMap<>();
         try {
             CatalogCollector rows = new CatalogCollector();
-            HistoryChoice.Extent newest = source.choice().choose("", Goal.NEWEST, _ -> {});
-            var _ = new Replay(source.archive(), newest.history(), Goal.NEWEST, rows, rows).run();
+            HistoryChoice.Extent newest = source.choice().choose("", RestoreGoal.NEWEST, _ -> {});
+            var _ =
+                    new BackupReplay(
+                                    source.archive(),
+                                    newest.history(),
+                                    RestoreGoal.NEWEST,
+                                    rows,
+                                    rows)
+                            .run();
             for (Keyspace each : CatalogStore.catalogOf(rows.found).keyspaces()) {
                 if (each.state() == Keyspace.State.ACTIVE) {
                     wanted.put(each.name(), MemberIds.text(each.clusterId()));
@@ -92,11 +99,11 @@ record KeyspaceVerifier(BackupSource source, Console console) {
             HistoryChoice choice = new HistoryChoice(archive);
             if (!id.isEmpty()) {
                 choice.keepKeyspace(id);
-                var _ = choice.choose("", Goal.NEWEST, _ -> {});
+                var _ = choice.choose("", RestoreGoal.NEWEST, _ -> {});
             }
             for (HistoryChoice.Extent extent : choice.named("")) {
                 ContentCheck check = ContentCheck.of(archive, extent.history(), source);
-                problems.addAll(HistorySurvey.of(archive, extent.history(), check).problems());
+                problems.addAll(HistorySummary.of(archive, extent.history(), check).problems());
                 check.locked().values().stream().limit(1).forEach(problems::add);
             }
         } catch (IOException e) {
@@ -106,7 +113,8 @@ record KeyspaceVerifier(BackupSource source, Console console) {
     }
 
     /** Keeps the catalog's rows of a replay. The survey of the main store has shown its faults. */
-    private static final class CatalogCollector implements Replay.Receiver, Replay.Observer {
+    private static final class CatalogCollector
+            implements BackupReplay.Receiver, BackupReplay.Observer {
         private final Map<String, ByteString> found = new TreeMap<>();
 
         @Override

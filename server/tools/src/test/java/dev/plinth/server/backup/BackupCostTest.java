@@ -9,12 +9,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.server.backup.BackupSite.Cluster;
 import dev.plinth.server.backup.BackupSite.Member;
 import dev.plinth.server.backup.archive.Copy;
+import dev.plinth.server.backup.archive.Delta;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.backup.archive.Piece;
-import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.KeyCollector;
-import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -35,7 +35,8 @@ class BackupCostTest {
         site = new BackupSite(folder);
         site.bufferBytes = 1 << 20;
         site.schedule =
-                new Schedule(1_000_000_000, 6 * HOUR, 72 * HOUR, 3, 1 << 18, Schedule.Pace.BUCKET);
+                new BackupSchedule(
+                        1_000_000_000, 6 * HOUR, 72 * HOUR, 3, 1 << 18, BackupSchedule.Pace.BUCKET);
         cluster = site.new Cluster();
     }
 
@@ -53,7 +54,7 @@ class BackupCostTest {
     }
 
     @Test
-    void mergingLeavesFewPiecesAndAddsFewRequests() throws IOException {
+    void mergingLeavesFewDeltasAndAddsFewRequests() throws IOException {
         Member leader = cluster.startLeader();
         site.target.dearRequests.set(0);
         site.target.reads.set(0);
@@ -79,11 +80,11 @@ class BackupCostTest {
         assertThat(site.target.names("/changes/")).hasSizeLessThan(1003);
         assertThat(leader.metric("failures_total")).isBetween(1.0, 20.0);
         assertThat(leader.metric("revision")).isGreaterThan(999);
-        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(leader.state());
+        assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(leader.state());
     }
 
     @Test
-    void piecesStayIfTheMergedOneCannotBeReadBack() throws IOException {
+    void deltasStayIfTheMergedOneCannotBeReadBack() throws IOException {
         Member leader = cluster.startLeader();
         writeEachSecond(leader, 310);
         site.target.objects.values().stream()
@@ -95,12 +96,12 @@ class BackupCostTest {
     }
 
     @Test
-    void restoreGoesOnIfItsPiecesAreMergedMeanwhile() throws IOException {
+    void restoreGoesOnIfItsDeltasAreMergedMeanwhile() throws IOException {
         Member leader = cluster.startLeader();
         writeEachSecond(leader, 50);
         KeyCollector found = new KeyCollector(BackupSite.bytes("key"), false);
-        Replay.Observer merging =
-                new Replay.Observer() {
+        BackupReplay.Observer merging =
+                new BackupReplay.Observer() {
                     @Override
                     public void progress(long done, long total) {
                         writeEachSecond(leader, done == 1 ? 400 : 0);
@@ -111,7 +112,7 @@ class BackupCostTest {
                 };
         var history = new HistoryChoice(site.archive()).named("").getFirst().history();
         assertThat(
-                        new Replay(site.archive(), history, revision(40), found, merging)
+                        new BackupReplay(site.archive(), history, revision(40), found, merging)
                                 .run()
                                 .revision())
                 .isEqualTo(40);
@@ -125,7 +126,7 @@ class BackupCostTest {
                 new Copy(last, last, new Copy.Run(old, old, 0), List.of()).name(), new byte[0]);
         for (int i = 2; i < 12_000; i++) {
             Moment next = new Moment(i, i, i, site.millis);
-            site.target.objects.put(new Piece(old, last, next, 0).name(), new byte[0]);
+            site.target.objects.put(new Delta(old, last, next, 0).name(), new byte[0]);
             last = next;
         }
         Member leader = cluster.startLeader();

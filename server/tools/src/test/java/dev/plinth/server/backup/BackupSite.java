@@ -14,17 +14,17 @@ import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.backup.archive.Archive;
-import dev.plinth.server.backup.archive.History;
+import dev.plinth.server.backup.archive.BackupHistory;
 import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Libraries;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.ContentCheck;
-import dev.plinth.server.backup.restore.Goal;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.HistoryChoice.Extent;
-import dev.plinth.server.backup.restore.HistorySurvey;
+import dev.plinth.server.backup.restore.HistorySummary;
 import dev.plinth.server.backup.restore.KeyCollector;
-import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.ApplyLoop;
@@ -53,7 +53,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** A target, a clock, and members with real stores whose backups the test drives step by step. */
-final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
+final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
     static final long HOUR = TimeUnit.HOURS.toMillis(1);
     static final long MINUTE = TimeUnit.MINUTES.toMillis(1);
 
@@ -66,7 +66,7 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
     /** How far the members' wall clocks are ahead of {@link #millis}. */
     long jumpMillis;
 
-    Schedule schedule = schedule(1000, 6 * HOUR, 72 * HOUR, 3, 1024);
+    BackupSchedule schedule = schedule(1000, 6 * HOUR, 72 * HOUR, 3, 1024);
     int bufferBytes = 16 << 10;
     final List<String> warnings = new ArrayList<>();
     @Nullable KeyFile keys;
@@ -103,19 +103,19 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
         warnings.add(problem);
     }
 
-    static Schedule schedule(
+    static BackupSchedule schedule(
             long intervalMillis,
             long copyMillis,
             long retentionMillis,
             int copies,
             int objectBytes) {
-        return new Schedule(
+        return new BackupSchedule(
                 intervalMillis * 1_000_000,
                 copyMillis,
                 retentionMillis,
                 copies,
                 objectBytes,
-                Schedule.Pace.DIRECTORY);
+                BackupSchedule.Pace.DIRECTORY);
     }
 
     /** Members that start from now on, and restores, use these keys. */
@@ -128,10 +128,10 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
     }
 
     /** Reads all objects of a history, like {@code backup verify}. */
-    HistorySurvey verify(String name) throws IOException {
+    HistorySummary verify(String name) throws IOException {
         Archive archive = archive();
-        History history = new HistoryChoice(archive).named(name).getFirst().history();
-        return HistorySurvey.of(archive, history, ContentCheck.of(archive, history, this));
+        BackupHistory history = new HistoryChoice(archive).named(name).getFirst().history();
+        return HistorySummary.of(archive, history, ContentCheck.of(archive, history, this));
     }
 
     Archive archive() {
@@ -200,7 +200,7 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
     }
 
     /** A member without raft. */
-    final class Member implements Leadership {
+    final class Member implements BackupLeadership {
         final Metrics registry = new Metrics();
         final Backend backend;
         final KeyValueStore store;
@@ -371,7 +371,7 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
     }
 
     /** Restores a file, and describes it like {@link Member#state}. */
-    String restore(String history, Goal goal) throws IOException {
+    String restore(String history, RestoreGoal goal) throws IOException {
         Path file = folder.resolve("restored" + files++);
         try (DatabaseBuilder builder = new DatabaseBuilder(new LinuxDisk(), file)) {
             builder.finish(replay(history, goal, builder));
@@ -383,24 +383,25 @@ final class BackupSite implements Clock, Replay.Observer, AutoCloseable {
     }
 
     /** The value of a key at a goal; empty if there is none. */
-    String get(String history, Goal goal, String key) throws IOException {
+    String get(String history, RestoreGoal goal, String key) throws IOException {
         KeyCollector found = new KeyCollector(bytes(key), false);
         replay(history, goal, found);
         return found.pairs().isEmpty() ? "" : found.pairs().getFirst().getValue().toStringUtf8();
     }
 
-    Moment replay(String history, Goal goal, Replay.Receiver receiver) throws IOException {
+    Moment replay(String history, RestoreGoal goal, BackupReplay.Receiver receiver)
+            throws IOException {
         Archive archive = archive();
         Extent chosen = new HistoryChoice(archive).choose(history, goal, this::warn);
-        return new Replay(archive, chosen.history(), goal, receiver, this).run();
+        return new BackupReplay(archive, chosen.history(), goal, receiver, this).run();
     }
 
-    static Goal revision(long revision) {
-        return new Goal(revision, Goal.ANY);
+    static RestoreGoal revision(long revision) {
+        return new RestoreGoal(revision, RestoreGoal.ANY);
     }
 
-    static Goal time(long millis) {
-        return new Goal(Goal.ANY, millis);
+    static RestoreGoal time(long millis) {
+        return new RestoreGoal(RestoreGoal.ANY, millis);
     }
 
     static byte[] bytes(String text) {

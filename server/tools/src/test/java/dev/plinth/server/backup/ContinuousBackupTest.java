@@ -12,7 +12,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.backup.BackupSite.Cluster;
 import dev.plinth.server.backup.BackupSite.Member;
-import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -114,8 +114,8 @@ class ContinuousBackupTest {
         member.compactAll();
         member.work();
         assertThat(site.target.names("/parts/")).hasSizeGreaterThan(2);
-        assertThat(site.get("", Goal.NEWEST, "gone")).isEmpty();
-        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(member.state());
+        assertThat(site.get("", RestoreGoal.NEWEST, "gone")).isEmpty();
+        assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(member.state());
     }
 
     @Test
@@ -131,7 +131,7 @@ class ContinuousBackupTest {
         site.millis += 1;
         assertThat(leader.backup.upload()).isTrue();
         assertThat(leader.lagSeconds()).isZero();
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("second");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("second");
     }
 
     @Test
@@ -147,7 +147,7 @@ class ContinuousBackupTest {
         assertThat(site.target.names("/copies/")).hasSize(1);
         assertThat(site.get("", time(millis), "key")).isEqualTo("not uploaded");
         assertThat(site.get("", time(millis - 1), "key")).isEmpty();
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("later");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("later");
     }
 
     @Test
@@ -161,7 +161,7 @@ class ContinuousBackupTest {
         }
         String history = site.histories().getFirst();
         assertThat(site.verify(history).problems()).isEmpty();
-        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(successor.state());
+        assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(successor.state());
     }
 
     @Test
@@ -170,7 +170,7 @@ class ContinuousBackupTest {
         cluster.put("key", "last");
         leader.leads = false;
         leader.backup.upload();
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("last");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("last");
     }
 
     /** The fork replays the same log, so its journal has the last entry of the history. */
@@ -189,7 +189,7 @@ class ContinuousBackupTest {
         List<String> histories = site.histories();
         assertThat(site.get(histories.get(0), revision(3), "key")).isEqualTo("original");
         assertThat(site.get(histories.get(1), revision(3), "key")).isEqualTo("fork");
-        for (Goal goal : List.of(Goal.NEWEST, revision(3))) {
+        for (RestoreGoal goal : List.of(RestoreGoal.NEWEST, revision(3))) {
             assertThatThrownBy(() -> site.get("", goal, "key"))
                     .hasMessageContainingAll("--history", histories.get(0), histories.get(1));
         }
@@ -208,7 +208,7 @@ class ContinuousBackupTest {
         after.work();
         assertThat(site.get("", time(down), "key")).isEqualTo("before");
         assertThat(site.get("", revision(2), "key")).isEqualTo("before");
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("after");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("after");
     }
 
     @Test
@@ -245,7 +245,7 @@ class ContinuousBackupTest {
         leader.work();
         assertThat(leader.lagSeconds()).isZero();
         assertThat(site.log.text()).contains("--backup-buffer-bytes");
-        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(leader.state());
+        assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(leader.state());
         assertThatThrownBy(() -> site.get("", time(inGap), "key"))
                 .hasMessageContaining("The last moment before it is revision 2 at");
         assertThatThrownBy(() -> site.get("", revision(10), "key"))
@@ -260,7 +260,7 @@ class ContinuousBackupTest {
         leader.work();
         leader.work();
         assertThat(site.get("", revision(2), "key")).isEqualTo("before");
-        assertThat(site.get("", Goal.NEWEST, "key")).hasSize(20_000);
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).hasSize(20_000);
     }
 
     @Test
@@ -275,7 +275,7 @@ class ContinuousBackupTest {
         assertThat(leader.metric("failures_total")).isOne();
         site.target.refuses = () -> false;
         leader.work();
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("value");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("value");
     }
 
     @Test
@@ -285,7 +285,7 @@ class ContinuousBackupTest {
         leader.work();
         site.target.objects.clear();
         leader.workFor(3 * BackupSite.MINUTE);
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("value");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("value");
     }
 
     @Test
@@ -326,7 +326,7 @@ class ContinuousBackupTest {
         }
         List<String> histories = site.histories();
         assertThat(histories).hasSize(2);
-        assertThat(site.get(histories.getFirst(), Goal.NEWEST, "key")).isEqualTo("day2");
+        assertThat(site.get(histories.getFirst(), RestoreGoal.NEWEST, "key")).isEqualTo("day2");
         assertThat(site.target.objects).containsKey("notes/read-me");
     }
 }

@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.plinth.server.backup.BackupSite.Cluster;
 import dev.plinth.server.backup.BackupSite.Member;
 import dev.plinth.server.backup.archive.KeyFile;
-import dev.plinth.server.backup.restore.Goal;
-import dev.plinth.server.backup.restore.HistorySurvey;
+import dev.plinth.server.backup.restore.HistorySummary;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -40,7 +40,7 @@ class DamagedBackupTest {
         site.close();
     }
 
-    /** Revisions 2 to 7 in a piece each, with copies at the revisions 1 and 4. */
+    /** Revisions 2 to 7 in a delta each, with copies at the revisions 1 and 4. */
     private void write() {
         Cluster cluster = site.new Cluster();
         Member leader = cluster.startLeader();
@@ -51,7 +51,7 @@ class DamagedBackupTest {
         }
     }
 
-    private String piece(int revision) {
+    private String delta(int revision) {
         return site.target.names("/changes/").get(revision - 2);
     }
 
@@ -59,47 +59,47 @@ class DamagedBackupTest {
         Objects.requireNonNull(site.target.objects.get(name))[at] ^= 1;
     }
 
-    private HistorySurvey verify() throws IOException {
+    private HistorySummary verify() throws IOException {
         return site.verify("");
     }
 
     @Test
-    void everyDamagedByteOfAPieceIsNamedWithTheLastMoment() throws IOException {
+    void everyDamagedByteOfADeltaIsNamedWithTheLastMoment() throws IOException {
         write();
-        String piece = piece(6);
-        for (int at = 0; at < Objects.requireNonNull(site.target.objects.get(piece)).length; at++) {
-            flip(piece, at);
-            assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
-                    .hasMessageContainingAll(piece + " is damaged", "restored is revision 5 at");
-            flip(piece, at);
+        String delta = delta(6);
+        for (int at = 0; at < Objects.requireNonNull(site.target.objects.get(delta)).length; at++) {
+            flip(delta, at);
+            assertThatThrownBy(() -> site.get("", RestoreGoal.NEWEST, "key"))
+                    .hasMessageContainingAll(delta + " is damaged", "restored is revision 5 at");
+            flip(delta, at);
         }
-        flip(piece, 20);
+        flip(delta, 20);
         assertThat(site.get("", revision(5), "key")).isEqualTo("secret5");
-        assertThat(verify().problems()).singleElement().asString().startsWith(piece);
+        assertThat(verify().problems()).singleElement().asString().startsWith(delta);
         assertThat(verify().spans().getLast().last().revision()).isEqualTo(5);
     }
 
     @Test
-    void missingPieceEndsASpanAndTheNextCopyBeginsOne() throws IOException {
+    void missingDeltaEndsASpanAndTheNextCopyBeginsOne() throws IOException {
         write();
-        site.target.objects.remove(piece(3));
+        site.target.objects.remove(delta(3));
         assertThat(verify().problems()).singleElement().asString().contains("from revision 2 at");
         assertThat(verify().spans())
                 .map(span -> span.first().revision() + "-" + span.last().revision())
                 .containsExactly("1-2", "4-7");
         assertThatThrownBy(() -> site.get("", revision(3), "key"))
                 .hasMessageContainingAll("lacks the changes", "restored is revision 2 at");
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("secret7");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("secret7");
     }
 
     @Test
     void olderCopyReplacesADamagedOne() throws IOException {
         write();
-        String intact = site.restore("", Goal.NEWEST);
+        String intact = site.restore("", RestoreGoal.NEWEST);
         flip(site.target.names("/parts/").getLast(), 20);
-        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(intact);
+        assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(intact);
         site.target.objects.remove(site.target.names("/parts/").getFirst());
-        assertThatThrownBy(() -> site.restore("", Goal.NEWEST))
+        assertThatThrownBy(() -> site.restore("", RestoreGoal.NEWEST))
                 .hasMessageContaining("no intact copy");
         assertThat(verify().problems()).hasSize(2);
     }
@@ -108,9 +108,9 @@ class DamagedBackupTest {
     void objectUnderAnotherNameIsDamaged() {
         write();
         site.target.objects.put(
-                piece(6), Objects.requireNonNull(site.target.objects.get(piece(5))));
-        assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
-                .hasMessageContaining(piece(6) + " is damaged");
+                delta(6), Objects.requireNonNull(site.target.objects.get(delta(5))));
+        assertThatThrownBy(() -> site.get("", RestoreGoal.NEWEST, "key"))
+                .hasMessageContaining(delta(6) + " is damaged");
     }
 
     @Test
@@ -121,13 +121,13 @@ class DamagedBackupTest {
                 .noneMatch(object -> new String(object, UTF_8).contains("secret"));
         site.useKeys(
                 "\uFEFF# the new one\r\n" + OTHER_KEY + "\r\n\r\n " + KEY.toUpperCase(Locale.ROOT));
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("secret7");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("secret7");
         site.useKeys(OTHER_KEY);
-        assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
+        assertThatThrownBy(() -> site.get("", RestoreGoal.NEWEST, "key"))
                 .hasMessageMatching(
                         ".* is encrypted with the key \\w{8}, but .*keys only has 66687aad");
         site.keys = null;
-        assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
+        assertThatThrownBy(() -> site.get("", RestoreGoal.NEWEST, "key"))
                 .hasMessageContaining("--key-file");
     }
 
@@ -137,7 +137,7 @@ class DamagedBackupTest {
         assertThat(site.target.objects.values())
                 .anyMatch(object -> new String(object, UTF_8).contains("secret"));
         site.useKeys(KEY);
-        assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
+        assertThatThrownBy(() -> site.get("", RestoreGoal.NEWEST, "key"))
                 .hasMessageContaining("is not encrypted");
     }
 

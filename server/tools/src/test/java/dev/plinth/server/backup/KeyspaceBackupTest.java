@@ -7,10 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.client.Cluster;
 import dev.plinth.server.backup.archive.Lineage;
-import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.KeyCollector;
-import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.server.testing.MemoryTarget;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -93,13 +93,13 @@ class KeyspaceBackupTest {
         pool = new JournalPool(BUDGET_BYTES, site);
         site.pool = pool;
         site.schedule =
-                new Schedule(
+                new BackupSchedule(
                         1_000_000_000L,
                         6 * HOUR,
                         72 * HOUR,
                         3,
                         16 << 10,
-                        Schedule.Pace.BUCKET.forKeyspace());
+                        BackupSchedule.Pace.BUCKET.forKeyspace());
     }
 
     @AfterEach
@@ -134,7 +134,7 @@ class KeyspaceBackupTest {
         site.millis = Math.max(site.millis, end);
     }
 
-    private String get(String keyspace, Goal goal) throws IOException {
+    private String get(String keyspace, RestoreGoal goal) throws IOException {
         HistoryChoice choice = new HistoryChoice(site.archive());
         choice.keepKeyspace(keyspace);
         return site.get(choice.choose("", goal, site::warn).name(), goal, "k");
@@ -158,16 +158,16 @@ class KeyspaceBackupTest {
 
         site.target.names("/parts/").forEach(site.target.objects::remove);
         pass(6 * HOUR);
-        assertThat(get("a", Goal.NEWEST)).isEqualTo("1");
+        assertThat(get("a", RestoreGoal.NEWEST)).isEqualTo("1");
         shop.put("2");
-        assertThat(get("a", Goal.NEWEST)).isEqualTo("2");
+        assertThat(get("a", RestoreGoal.NEWEST)).isEqualTo("2");
         assertThat(shop.member.lagSeconds()).isZero();
     }
 
     /** Lets a watch look each minute. The target lists the folders that it is given. */
-    private TargetWatch watch(MemoryTarget folders, Map<KeyspaceBackup, String> running) {
-        TargetWatch watch = new TargetWatch(folders, Schedule.Pace.BUCKET, site);
-        new BackupLane(
+    private TargetMonitor watch(MemoryTarget folders, Map<KeyspaceBackup, String> running) {
+        TargetMonitor watch = new TargetMonitor(folders, BackupSchedule.Pace.BUCKET, site);
+        new BackupStepRunner(
                         tasks::add,
                         this::after,
                         () -> {
@@ -191,8 +191,8 @@ class KeyspaceBackupTest {
         Group shop = new Group("a");
         shop.put("1");
         MemoryTarget folders = listing("shop");
-        TargetWatch watch = watch(folders, Map.of(shop.driver, "shop"));
-        Progress progress = shop.member.backup.context().progress();
+        TargetMonitor watch = watch(folders, Map.of(shop.driver, "shop"));
+        BackupProgress progress = shop.member.backup.context().progress();
         pass(2 * MINUTE);
         assertThat(progress.isInTrouble()).isFalse();
 
@@ -209,7 +209,7 @@ class KeyspaceBackupTest {
         assertThat(shop.member.backup.status().revision()).isZero();
         assertThat(progress.isInTrouble()).isTrue();
         pass(2 * MINUTE);
-        assertThat(get("a", Goal.NEWEST)).isEqualTo("1");
+        assertThat(get("a", RestoreGoal.NEWEST)).isEqualTo("1");
         assertThat(progress.isInTrouble()).isFalse();
         assertThat(watch.losses()).isOne();
     }
@@ -224,7 +224,7 @@ class KeyspaceBackupTest {
         }
         pass(HOUR);
         site.target.names("/parts/").forEach(site.target.objects::remove);
-        TargetWatch watch = watch(listing("shop"), running);
+        TargetMonitor watch = watch(listing("shop"), running);
         pass(MINUTE + SECOND);
         assertThat(watch.losses()).isOne();
         pass(MINUTE);
@@ -243,7 +243,7 @@ class KeyspaceBackupTest {
         pass(HOUR);
         assertThat(shop.member.backup.status().problems())
                 .anyMatch(text -> text.contains("cannot delete"));
-        TargetWatch watch = watch(listing("shop"), Map.of(shop.driver, "shop"));
+        TargetMonitor watch = watch(listing("shop"), Map.of(shop.driver, "shop"));
         site.target.names("/parts/").forEach(site.target.objects::remove);
         pass(12 * MINUTE);
         assertThat(watch.losses()).isOne();
@@ -254,7 +254,7 @@ class KeyspaceBackupTest {
         Group shop = new Group("a");
         shop.put("1");
         pass(HOUR);
-        Goal idle = BackupSite.time(site.millis);
+        RestoreGoal idle = BackupSite.time(site.millis);
         assertThatThrownBy(() -> get("a", idle)).hasMessageContaining("does not have");
         assertThat(getIfIdle("a", idle)).isEqualTo("1");
 
@@ -272,7 +272,7 @@ class KeyspaceBackupTest {
         Group first = new Group("10000000a");
         first.put("first");
         pass(HOUR);
-        Goal idle = BackupSite.time(site.millis);
+        RestoreGoal idle = BackupSite.time(site.millis);
         var _ = first.driver.stop();
         pass(HOUR);
         Group second = new Group(Long.toHexString(Lineage.next(0x10000000aL, "content")));
@@ -283,13 +283,13 @@ class KeyspaceBackupTest {
         assertThat(getIfIdle(second.cluster.id, BackupSite.time(site.millis))).isEqualTo("second");
     }
 
-    private String getIfIdle(String keyspace, Goal goal) throws IOException {
+    private String getIfIdle(String keyspace, RestoreGoal goal) throws IOException {
         HistoryChoice choice = new HistoryChoice(site.archive());
         choice.keepKeyspace(keyspace);
         choice.allowIdleEnd();
         KeyCollector found = new KeyCollector(BackupSite.bytes("k"), false);
         var _ =
-                new Replay(
+                new BackupReplay(
                                 site.archive(),
                                 choice.choose("", goal, site::warn).history(),
                                 goal,
@@ -322,13 +322,13 @@ class KeyspaceBackupTest {
         assertThat(shop.member.lagSeconds()).isGreaterThan(600);
         site.target.isDown = false;
         pass(11 * SECOND);
-        assertThat(get("a", Goal.NEWEST)).isEqualTo("1");
+        assertThat(get("a", RestoreGoal.NEWEST)).isEqualTo("1");
 
         shop.cluster.put("k", "2");
         CompletableFuture<Void> stopped = shop.driver.stop();
         pass(0);
         assertThat(stopped).isCompleted();
-        assertThat(get("a", Goal.NEWEST)).isEqualTo("2");
+        assertThat(get("a", RestoreGoal.NEWEST)).isEqualTo("2");
     }
 
     @Test
@@ -351,7 +351,7 @@ class KeyspaceBackupTest {
         assertThat(get("a", BackupSite.time(between))).isEqualTo("1");
         assertThat(shop.member.metric("histories_total")).isOne();
         assertThat(hog.member.metric("histories_total")).isEqualTo(2);
-        assertThat(get("b", Goal.NEWEST)).hasSize(10_000);
+        assertThat(get("b", RestoreGoal.NEWEST)).hasSize(10_000);
     }
 
     @Test
@@ -369,7 +369,7 @@ class KeyspaceBackupTest {
 
         assertThat(site.histories()).hasSize(1);
         assertThat(get("a", BackupSite.revision(3))).isEqualTo("2".repeat(9000));
-        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(shop.member.state());
+        assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(shop.member.state());
     }
 
     @Test
@@ -412,7 +412,7 @@ class KeyspaceBackupTest {
         pass(MINUTE);
         assertThat(site.target.names("/copies/")).hasSize(2);
         assertThat(site.copies.availablePermits()).isEqualTo(places);
-        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(shop.member.state());
+        assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(shop.member.state());
         assertThat(site.warnings).isEmpty();
     }
 
@@ -432,14 +432,15 @@ class KeyspaceBackupTest {
 
         assertThat(get(shop, BackupSite.time(duringFirst))).isEqualTo("first");
         assertThat(get(shop, BackupSite.time(duringSecond))).isEqualTo("second");
-        assertThat(get("", Goal.NEWEST)).isEqualTo("last");
-        assertThatThrownBy(() -> get("10000000b", Goal.NEWEST))
+        assertThat(get("", RestoreGoal.NEWEST)).isEqualTo("last");
+        assertThatThrownBy(() -> get("10000000b", RestoreGoal.NEWEST))
                 .hasMessageContaining("only has other keyspaces");
 
         new Group("10000000b").put("stranger");
-        assertThat(get(shop, Goal.NEWEST)).isEqualTo("last");
+        assertThat(get(shop, RestoreGoal.NEWEST)).isEqualTo("last");
         assertThatThrownBy(() -> get("10000000b", BackupSite.time(duringSecond)))
                 .hasMessageContaining("does not have");
-        assertThatThrownBy(() -> get("", Goal.NEWEST)).hasMessageContaining("several keyspaces");
+        assertThatThrownBy(() -> get("", RestoreGoal.NEWEST))
+                .hasMessageContaining("several keyspaces");
     }
 }

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.backup.BackupSite.Cluster;
 import dev.plinth.server.backup.BackupSite.Member;
-import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
@@ -76,7 +76,7 @@ class ProvenBackupTest {
     }
 
     @Test
-    void lostAndDamagedPiecesComeBackFromTheJournal() throws IOException {
+    void lostAndDamagedDeltasComeBackFromTheJournal() throws IOException {
         Member leader = cluster.startLeader();
         for (int revision = 2; revision < 6; revision++) {
             put(leader, "value" + revision);
@@ -106,7 +106,7 @@ class ProvenBackupTest {
         site.target.refuses = () -> false;
         leader.workFor(MINUTE);
         assertThat(leader.metric("revision")).isEqualTo(31);
-        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(leader.state());
+        assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(leader.state());
     }
 
     @Test
@@ -122,7 +122,7 @@ class ProvenBackupTest {
                 1;
         leader.workFor(MINUTE);
         assertThat(site.target.names("/copies/")).hasSize(2);
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("value");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("value");
     }
 
     @Test
@@ -137,15 +137,15 @@ class ProvenBackupTest {
         while (other.metric("revision") == 0) {
             other.step();
         }
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("one");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("one");
         assertThat(site.log.text()).contains("a key that this member lacks");
         put(other, "two");
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("two");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("two");
         site.useKeys(KEY);
-        assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
+        assertThatThrownBy(() -> site.get("", RestoreGoal.NEWEST, "key"))
                 .hasMessageContaining("is encrypted with the key");
         handOver(other, first);
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("two");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("two");
         assertThat(site.verify("").problems()).isEmpty();
     }
 
@@ -174,7 +174,7 @@ class ProvenBackupTest {
             assertThat(site.verify(history).problems()).isEmpty();
             assertThat(site.verify(history).spans()).hasSize(1);
         }
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("clear");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("clear");
     }
 
     @Test
@@ -198,7 +198,7 @@ class ProvenBackupTest {
         long index = leader.backup.hurry(false);
         leader.work();
         assertThat(leader.backup.status().checkedIndex()).isGreaterThanOrEqualTo(index);
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("waits");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("waits");
         assertThat(site.target.names("/copies/")).hasSize(1);
         index = leader.backup.hurry(true);
         leader.work();

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.backup.BackupSite.Cluster;
 import dev.plinth.server.backup.BackupSite.Member;
-import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.OpenFlag;
 import java.io.IOException;
@@ -88,7 +88,7 @@ class RestartedBackupTest {
         leader = cluster.restart(leader);
         leader.work();
         assertThat(site.histories()).hasSize(1);
-        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(leader.state());
+        assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(leader.state());
     }
 
     @Test
@@ -102,7 +102,7 @@ class RestartedBackupTest {
         leader.compactAll();
         cluster.restart(leader).work();
         assertThat(site.histories()).hasSize(2);
-        assertThat(site.get("", Goal.NEWEST, "gone")).isEmpty();
+        assertThat(site.get("", RestoreGoal.NEWEST, "gone")).isEmpty();
     }
 
     @Test
@@ -116,7 +116,7 @@ class RestartedBackupTest {
         }
         cluster.restart(leader).work();
         assertThat(site.histories()).hasSize(2);
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("value");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("value");
     }
 
     private void copySome(Member member, int parts) {
@@ -142,7 +142,7 @@ class RestartedBackupTest {
         assertThat(site.target.names("/parts/")).hasSizeLessThan(13);
         assertThat(site.target.names("/drafts/")).isEmpty();
         assertThat(site.verify("").problems()).isEmpty();
-        assertThat(site.restore("", Goal.NEWEST)).isEqualTo(member.state());
+        assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(member.state());
     }
 
     /** The first leader has compacted a deletion away, while the second still has the old value. */
@@ -167,7 +167,10 @@ class RestartedBackupTest {
         second.compactAll();
         second.work();
         assertThat(site.target.names("_resumed")).hasSize(1);
-        assertThat(List.of(site.get("", Goal.NEWEST, "gone"), site.get("", Goal.NEWEST, "last")))
+        assertThat(
+                        List.of(
+                                site.get("", RestoreGoal.NEWEST, "gone"),
+                                site.get("", RestoreGoal.NEWEST, "last")))
                 .containsExactly("", "value");
     }
 }

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.backup.BackupSite.Cluster;
 import dev.plinth.server.backup.BackupSite.Member;
-import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
@@ -73,9 +73,9 @@ class RestoreChoiceTest {
         while (site.target.names("/drafts/").isEmpty()) {
             next.step();
         }
-        assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
+        assertThatThrownBy(() -> site.get("", RestoreGoal.NEWEST, "key"))
                 .hasMessageContainingAll("has no complete copy", "changes up to revision 32");
-        assertThat(site.get(site.histories().getFirst(), Goal.NEWEST, "key"))
+        assertThat(site.get(site.histories().getFirst(), RestoreGoal.NEWEST, "key"))
                 .isEqualTo("production");
     }
 
@@ -83,7 +83,8 @@ class RestoreChoiceTest {
     void drillIsNeverTakenForProduction() throws IOException {
         long before = site.millis - MINUTE;
         startOther("d2", "drill").workFor(5 * MINUTE);
-        for (Goal goal : new Goal[] {Goal.NEWEST, time(site.millis - MINUTE)}) {
+        for (RestoreGoal goal :
+                new RestoreGoal[] {RestoreGoal.NEWEST, time(site.millis - MINUTE)}) {
             assertThatThrownBy(() -> site.get("", goal, "key"))
                     .hasMessageContainingAll("--history", "of cluster c1", "of cluster d2");
         }
@@ -94,7 +95,7 @@ class RestoreChoiceTest {
     void heartbeatShowsThatADrillWithTheSameClusterIdIsNoSuccessor() throws IOException {
         startOther("c1", "drill");
         leader.workFor(MINUTE);
-        assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
+        assertThatThrownBy(() -> site.get("", RestoreGoal.NEWEST, "key"))
                 .hasMessageContaining("--history");
     }
 
@@ -109,7 +110,7 @@ class RestoreChoiceTest {
         production.startLeader();
         restored.workFor(3 * MINUTE);
 
-        assertThatThrownBy(() -> site.get("", Goal.NEWEST, "key"))
+        assertThatThrownBy(() -> site.get("", RestoreGoal.NEWEST, "key"))
                 .hasMessageContaining("--history");
     }
 
@@ -127,7 +128,7 @@ class RestoreChoiceTest {
         leader.work();
 
         assertThat(site.get("", revision(3), "key")).isEqualTo("uploaded late");
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("newest");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("newest");
     }
 
     @Test
@@ -135,7 +136,7 @@ class RestoreChoiceTest {
         production.members.clear();
         site.new Cluster().startLeader();
 
-        assertThat(site.get("", Goal.NEWEST, "key")).isEmpty();
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEmpty();
         assertThat(site.warnings)
                 .singleElement()
                 .asString()
@@ -146,7 +147,7 @@ class RestoreChoiceTest {
     void restoredClusterIsTheNewestWhateverItsClockSays() throws IOException {
         site.jumpMillis = -24 * HOUR;
         startOther("c1", "restored");
-        assertThat(site.get("", Goal.NEWEST, "key")).isEqualTo("restored");
+        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("restored");
         assertThat(site.warnings).isEmpty();
     }
 

@@ -15,10 +15,10 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.FileTarget;
-import dev.plinth.server.backup.archive.Label;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.SegmentLabel;
 import dev.plinth.server.backup.archive.Target;
-import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.tools.backup.BackupKeyspaces;
 import dev.plinth.tools.backup.KeyspaceSource.LackingException;
 import dev.plinth.tools.util.UtilTool;
@@ -119,7 +119,7 @@ class RestoredKeyspacesTest {
                 console,
                 new FileTarget(backups(), FileTarget.Reserve.NONE),
                 each -> new Archive(targets.apply(each), site.libraries, site.keys),
-                Goal.NEWEST,
+                RestoreGoal.NEWEST,
                 new Moment(1, 0, 1, endMillis),
                 Long.MAX_VALUE,
                 "URL");
@@ -222,7 +222,7 @@ class RestoredKeyspacesTest {
         restarted.work();
         List<String> segments = site.archive().segments();
         assertThat(segments).hasSize(2);
-        site.target.objects.put(Label.name(segments.getLast()), new byte[1]);
+        site.target.objects.put(SegmentLabel.name(segments.getLast()), new byte[1]);
         moveTo("keyspaces/shop");
 
         assertThatThrownBy(() -> source(site.millis).find(shop()))

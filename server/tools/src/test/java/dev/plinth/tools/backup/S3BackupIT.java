@@ -10,7 +10,7 @@ import static dev.plinth.tools.backup.Minio.open;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.server.backup.Schedule;
+import dev.plinth.server.backup.BackupSchedule;
 import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.harness.ServerProcess;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
@@ -128,7 +128,7 @@ class S3BackupIT {
     @Test
     void listsGoBeyondOnePageAndErrorsNameTheirCause() throws IOException {
         List<String> names = IntStream.range(1000, 2010).mapToObj(Integer::toString).toList();
-        byte[] large = new byte[Schedule.OBJECT_BYTES];
+        byte[] large = new byte[BackupSchedule.OBJECT_BYTES];
         new Random(1).nextBytes(large);
         try (Target target = open(url);
                 Target elsewhere = open(url.replace("//bucket", "//absent"))) {

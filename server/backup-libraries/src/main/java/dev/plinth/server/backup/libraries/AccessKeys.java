@@ -20,7 +20,7 @@ interface AccessKeys {
 
     /** Fails if a file of the source is unusable. Makes no request. */
     static AccessKeys of(
-            S3Location.Credentials source, Connections connections, InstantSource clock)
+            S3Location.Credentials source, HttpClientFactory connections, InstantSource clock)
             throws IOException {
         return switch (source) {
             case GivenKey given -> () -> given;

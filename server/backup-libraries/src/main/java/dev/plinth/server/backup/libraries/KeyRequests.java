@@ -36,13 +36,13 @@ final class KeyRequests {
     private static final String ROLES = "/latest/meta-data/iam/security-credentials/";
 
     private final KeyService service;
-    private final Connections connections;
+    private final HttpClientFactory connections;
 
     /** The tokens of the current attempt, which a service may repeat in an error. */
     private final List<String> sent = new ArrayList<>();
 
     /** Fails if the file with the token cannot be read. */
-    KeyRequests(KeyService service, Connections connections) throws IOException {
+    KeyRequests(KeyService service, HttpClientFactory connections) throws IOException {
         this.service = service;
         this.connections = connections;
         var _ = ownToken();

@@ -37,7 +37,7 @@ final class S3Clients implements AutoCloseable {
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofMinutes(2);
 
     private final S3Location location;
-    private final Connections connections;
+    private final HttpClientFactory connections;
     private final AccessKeys keys;
     private final @Nullable BucketAddress address;
 
@@ -53,7 +53,7 @@ final class S3Clients implements AutoCloseable {
     /** Fails if a file of the location is unusable. Makes no request. */
     S3Clients(S3Location location, InstantSource clock) throws IOException {
         this.location = location;
-        this.connections = new Connections(location.proxies(), location.trust());
+        this.connections = new HttpClientFactory(location.proxies(), location.trust());
         this.keys = AccessKeys.of(location.credentials(), connections, clock);
         S3Endpoint endpoint = location.endpoint();
         this.address = endpoint == null ? null : new BucketAddress(location, endpoint);

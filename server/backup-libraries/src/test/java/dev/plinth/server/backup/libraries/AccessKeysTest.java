@@ -73,7 +73,7 @@ class AccessKeysTest {
         if (location.credentials() instanceof S3Location.KeyService chosen) {
             assertThat(chosen.url().toString()).startsWith(service.url());
         }
-        Connections connections = new Connections(location.proxies(), location.trust());
+        HttpClientFactory connections = new HttpClientFactory(location.proxies(), location.trust());
         return AccessKeys.of(location.credentials(), connections, () -> now);
     }
 

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The objects in a target. A segment is a folder with copies and changes of one cluster; {@link
- * Catalog} joins segments to histories. Any thread may read, but each writing thread needs its own
- * instance.
+ * SegmentListing} joins segments to histories. Any thread may read, but each writing thread needs
+ * its own instance.
  */
 public final class Archive {
     /** The folder with the backups of keyspaces. No segment has such a name. */
@@ -30,10 +30,10 @@ public final class Archive {
     /** A stored part, whether or not its copy is complete. */
     public record Part(String name, String run, long bytes) {}
 
-    /** Pieces in the order of their ends. They are listed page by page. */
-    public interface Pieces {
+    /** Deltas in the order of their ends. They are listed page by page. */
+    public interface Deltas {
         /** Null after the last one. */
-        @Nullable Piece next() throws IOException;
+        @Nullable Delta next() throws IOException;
     }
 
     private final Target target;
@@ -104,8 +104,8 @@ public final class Archive {
      *
      * @throws BadObjectException if it is damaged
      */
-    public @Nullable Label label(String segment) throws IOException {
-        return note(Label.name(segment), Label.class);
+    public @Nullable SegmentLabel label(String segment) throws IOException {
+        return note(SegmentLabel.name(segment), SegmentLabel.class);
     }
 
     /** The complete copies of a segment, oldest first. */
@@ -114,7 +114,7 @@ public final class Archive {
         for (Target.Item item : target.list(segment + Copy.FOLDER, "", ALL)) {
             Copy copy = Copy.of(segment, item);
             if (copy != null && item.name().endsWith(Copy.RESUMED)) {
-                Draft draft = intactDraft(copy.name() + Copy.RESUMED);
+                CopyDraft draft = intactDraft(copy.name() + Copy.RESUMED);
                 copy =
                         draft == null
                                 ? null
@@ -130,20 +130,20 @@ public final class Archive {
 
     /** The IDs of the copies in a segment that have a draft, whether they were finished or not. */
     public List<String> drafts(String segment) throws IOException {
-        return target.list(segment + Draft.FOLDER, "", ALL).stream()
+        return target.list(segment + CopyDraft.FOLDER, "", ALL).stream()
                 .map(Target.Item::name)
                 .filter(Ids.COPY.asMatchPredicate())
                 .toList();
     }
 
     /** Null if the draft is missing or damaged. */
-    public @Nullable Draft draft(String segment, String id) throws IOException {
-        return intactDraft(Draft.name(segment, id));
+    public @Nullable CopyDraft draft(String segment, String id) throws IOException {
+        return intactDraft(CopyDraft.name(segment, id));
     }
 
-    private @Nullable Draft intactDraft(String name) throws IOException {
+    private @Nullable CopyDraft intactDraft(String name) throws IOException {
         try {
-            return note(name, Draft.class);
+            return note(name, CopyDraft.class);
         } catch (BadObjectException _) {
             return null;
         }
@@ -166,9 +166,9 @@ public final class Archive {
         long bytes = 0;
         for (String segment : segments()) {
             bytes += parts(segment).stream().mapToLong(Part::bytes).sum();
-            Pieces all = pieces(segment, 0);
-            for (Piece piece = all.next(); piece != null; piece = all.next()) {
-                bytes += piece.bytes();
+            Deltas all = deltas(segment, 0);
+            for (Delta delta = all.next(); delta != null; delta = all.next()) {
+                bytes += delta.bytes();
             }
         }
         return bytes;
@@ -198,40 +198,40 @@ public final class Archive {
         return true;
     }
 
-    /** The pieces that end at or after an index. */
-    public Pieces pieces(String segment, long fromIndex) {
-        Listing items = new Listing(target, segment + Piece.FOLDER, Moment.digits(fromIndex));
+    /** The deltas that end at or after an index. */
+    public Deltas deltas(String segment, long fromIndex) {
+        Listing items = new Listing(target, segment + Delta.FOLDER, Moment.digits(fromIndex));
         return () -> {
             for (Target.Item item = items.next(); item != null; item = items.next()) {
-                Piece piece = Piece.of(segment, item);
-                if (piece != null) {
-                    return piece;
+                Delta delta = Delta.of(segment, item);
+                if (delta != null) {
+                    return delta;
                 }
             }
             return null;
         };
     }
 
-    /** The piece that ends last; null if none ends at or after the index. */
-    @Nullable Piece lastPiece(String segment, long fromIndex) throws IOException {
+    /** The delta that ends last; null if none ends at or after the index. */
+    @Nullable Delta lastDelta(String segment, long fromIndex) throws IOException {
         Target.Item last =
-                target.last(segment + Piece.FOLDER, Moment.digits(fromIndex), Piece::isName);
-        return last == null ? null : Piece.of(segment, last);
+                target.last(segment + Delta.FOLDER, Moment.digits(fromIndex), Delta::isName);
+        return last == null ? null : Delta.of(segment, last);
     }
 
-    /** Stores a piece or a part, and returns its stored size. */
+    /** Stores a delta or a part, and returns its stored size. */
     public int write(String name, Chunk content) throws IOException {
         return put(name, envelope.seal(name, content));
     }
 
     /** Stores the label of a segment, and returns its stored size. */
-    public int write(String segment, Label label) throws IOException {
-        return writeNote(Label.name(segment), label);
+    public int write(String segment, SegmentLabel label) throws IOException {
+        return writeNote(SegmentLabel.name(segment), label);
     }
 
     /** Stores a draft, and returns its stored size. */
-    public int write(Draft draft) throws IOException {
-        return writeNote(Draft.name(draft.segment(), draft.id()), draft);
+    public int write(CopyDraft draft) throws IOException {
+        return writeNote(CopyDraft.name(draft.segment(), draft.id()), draft);
     }
 
     /** Stores the object that completes a copy, and returns its stored size. */
@@ -241,7 +241,7 @@ public final class Archive {
                 ? write(copy.name(), new Chunk(new byte[0], 0))
                 : writeNote(
                         copy.name(),
-                        new Draft(last.segment(), last.id(), copy.start(), copy.earlier()));
+                        new CopyDraft(last.segment(), last.id(), copy.start(), copy.earlier()));
     }
 
     private int writeNote(String name, Record note) throws IOException {
@@ -255,7 +255,7 @@ public final class Archive {
     }
 
     /**
-     * Reads the content of a piece or a part.
+     * Reads the content of a delta or a part.
      *
      * @throws BadObjectException if it is missing or damaged
      * @throws WrongKeyException if it needs other keys

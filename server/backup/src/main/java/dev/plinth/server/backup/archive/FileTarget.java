@@ -74,7 +74,7 @@ public final class FileTarget implements Target {
     private final Function<Path, Space> space;
 
     /** Null for the main store, which may use all the room. */
-    private final @Nullable FolderShare share;
+    private final @Nullable FolderQuota share;
 
     private volatile boolean isSwept;
 
@@ -87,7 +87,7 @@ public final class FileTarget implements Target {
     }
 
     private FileTarget(
-            Path root, Reserve reserve, Function<Path, Space> space, @Nullable FolderShare share) {
+            Path root, Reserve reserve, Function<Path, Space> space, @Nullable FolderQuota share) {
         this.root = root;
         this.reserve = reserve;
         this.space = space;
@@ -97,7 +97,7 @@ public final class FileTarget implements Target {
     @Override
     public Target within(String folder) {
         Path inner = root.resolve(folder);
-        return new FileTarget(inner, reserve.forKeyspace(), space, new FolderShare(inner));
+        return new FileTarget(inner, reserve.forKeyspace(), space, new FolderQuota(inner));
     }
 
     @Override

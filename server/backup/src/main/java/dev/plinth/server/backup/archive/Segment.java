@@ -16,7 +16,7 @@ public final class Segment {
 
     private final Archive archive;
     private final String name;
-    private @Nullable Label label;
+    private @Nullable SegmentLabel label;
     private @Nullable String damage;
     private @Nullable List<Copy> copies;
     private @Nullable Moment end;
@@ -37,7 +37,7 @@ public final class Segment {
     }
 
     /** Null if release 0.3 has written the segment, or if the label is lost or damaged. */
-    public @Nullable Label label() {
+    public @Nullable SegmentLabel label() {
         return label;
     }
 
@@ -72,7 +72,7 @@ public final class Segment {
         if (label != null) {
             return label.start();
         }
-        Piece first = archive.pieces(name, 0).next();
+        Delta first = archive.deltas(name, 0).next();
         return first == null ? null : first.after();
     }
 
@@ -84,7 +84,7 @@ public final class Segment {
                 Moment ready = copies().getLast().ready();
                 known = known == null || known.index() < ready.index() ? ready : known;
             }
-            Piece last = archive.lastPiece(name, known == null ? 0 : known.index() + 1);
+            Delta last = archive.lastDelta(name, known == null ? 0 : known.index() + 1);
             end = last == null ? known : last.last();
             isEndKnown = true;
         }

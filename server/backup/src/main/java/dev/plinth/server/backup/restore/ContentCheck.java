@@ -1,12 +1,12 @@
 package dev.plinth.server.backup.restore;
 
 import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.BackupHistory;
+import dev.plinth.server.backup.archive.BackupHistory.Link;
 import dev.plinth.server.backup.archive.BadObjectException;
 import dev.plinth.server.backup.archive.Copy;
-import dev.plinth.server.backup.archive.History;
-import dev.plinth.server.backup.archive.History.Link;
 import dev.plinth.server.backup.archive.Ids;
-import dev.plinth.server.backup.archive.Records;
+import dev.plinth.server.backup.archive.RecordFormat;
 import dev.plinth.server.backup.archive.WrongKeyException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -17,7 +17,7 @@ import java.util.Map;
 
 /**
  * What reading all objects of a history has shown. An object that was gone by then is not in here:
- * it may have expired or been merged, and {@link HistorySurvey} finds out whether it is missing.
+ * it may have expired or been merged, and {@link HistorySummary} finds out whether it is missing.
  *
  * @param damaged what is wrong, by the object's name
  * @param locked the same for objects that have the right checksum but need another key
@@ -26,16 +26,17 @@ public record ContentCheck(Map<String, String> damaged, Map<String, String> lock
     /** In place of a check. */
     public static final ContentCheck NONE = new ContentCheck(Map.of(), Map.of());
 
-    /** Reads every part and piece that a restore may need. */
-    public static ContentCheck of(Archive archive, History history, Replay.Observer observer)
+    /** Reads every part and delta that a restore may need. */
+    public static ContentCheck of(
+            Archive archive, BackupHistory history, BackupReplay.Observer observer)
             throws IOException {
         List<Copy> copies = history.copies();
         List<String> names = new ArrayList<>();
         copies.forEach(copy -> names.addAll(copy.partNames()));
         int parts = names.size();
-        History.Links links = history.links(HistorySurvey.firstIndex(copies));
+        BackupHistory.Links links = history.links(HistorySummary.firstIndex(copies));
         for (Link link = links.next(); link != null; link = links.next()) {
-            names.add(link.piece().name());
+            names.add(link.delta().name());
         }
         ContentCheck check = new ContentCheck(new LinkedHashMap<>(), new LinkedHashMap<>());
         // A history from before the encryption is intact without it.
@@ -60,13 +61,13 @@ public record ContentCheck(Map<String, String> damaged, Map<String, String> lock
     }
 
     private static void parse(String name, byte[] content, boolean isPart) throws IOException {
-        Records.Rows nowhere = (_, _, _) -> {};
+        RecordFormat.Rows nowhere = (_, _, _) -> {};
         if (isPart) {
-            Records.rows(name, ByteBuffer.wrap(content), nowhere);
+            RecordFormat.rows(name, ByteBuffer.wrap(content), nowhere);
             return;
         }
-        for (Records.Entry entry : Records.entries(name, content)) {
-            Records.rows(name, entry.rows(), nowhere);
+        for (RecordFormat.Entry entry : RecordFormat.entries(name, content)) {
+            RecordFormat.rows(name, entry.rows(), nowhere);
         }
     }
 }

@@ -1,13 +1,13 @@
 package dev.plinth.server.backup.restore;
 
-import dev.plinth.server.backup.archive.History.Link;
+import dev.plinth.server.backup.archive.BackupHistory.Link;
 import dev.plinth.server.backup.archive.Moment;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The periods that pieces cover without a gap. It needs memory only for each gap. */
+/** The periods that deltas cover without a gap. It needs memory only for each gap. */
 final class Coverage {
     /** The changes after one moment, up to another. */
     record Period(Moment after, Moment last) {}
@@ -16,7 +16,7 @@ final class Coverage {
     private final TreeMap<Long, Period> periods = new TreeMap<>();
 
     void add(Link link) {
-        Moment after = link.piece().after();
+        Moment after = link.delta().after();
         Moment last = link.last();
         for (Map.Entry<Long, Period> before = periods.floorEntry(last.index());
                 before != null && before.getValue().last().index() >= after.index();
@@ -29,7 +29,7 @@ final class Coverage {
         periods.put(after.index(), new Period(after, last));
     }
 
-    /** The last moment that the pieces lead to. */
+    /** The last moment that the deltas lead to. */
     Moment reach(Moment from) {
         Map.Entry<Long, Period> around = periods.floorEntry(from.index());
         return around == null || around.getValue().last().index() <= from.index()

@@ -1,13 +1,13 @@
 package dev.plinth.server.backup.restore;
 
 import dev.plinth.server.backup.archive.Archive;
-import dev.plinth.server.backup.archive.Catalog;
+import dev.plinth.server.backup.archive.BackupHistory;
 import dev.plinth.server.backup.archive.Copy;
-import dev.plinth.server.backup.archive.History;
-import dev.plinth.server.backup.archive.Label;
 import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Segment;
+import dev.plinth.server.backup.archive.SegmentLabel;
+import dev.plinth.server.backup.archive.SegmentListing;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,18 +27,18 @@ public final class HistoryChoice {
      * @param name unique in the target
      * @param first the first moment that can be restored; null if there is no complete copy
      */
-    public record Extent(String name, History history, @Nullable Moment first, Moment last) {
+    public record Extent(String name, BackupHistory history, @Nullable Moment first, Moment last) {
         /** The ID of the cluster; empty if release 0.3 has written the history. */
         public String cluster() {
-            Label label = history.last().label();
+            SegmentLabel label = history.last().label();
             return label == null ? "" : label.cluster();
         }
 
-        private boolean beginsBefore(Goal goal) {
+        private boolean beginsBefore(RestoreGoal goal) {
             return first != null && goal.includes(first);
         }
 
-        private boolean has(Goal goal) {
+        private boolean has(RestoreGoal goal) {
             return beginsBefore(goal)
                     && (goal.revision() <= last.revision() || goal.millis() <= last.millis());
         }
@@ -54,7 +54,7 @@ public final class HistoryChoice {
         }
     }
 
-    private final Catalog catalog;
+    private final SegmentListing catalog;
     private final List<Extent> all = new ArrayList<>();
 
     /** Histories in a keyspace's folder that do not say whose they are. */
@@ -69,12 +69,12 @@ public final class HistoryChoice {
      * @throws IOException if it has no history
      */
     public HistoryChoice(Archive archive) throws IOException {
-        catalog = new Catalog(archive);
-        List<History> histories = catalog.histories();
+        catalog = new SegmentListing(archive);
+        List<BackupHistory> histories = catalog.histories();
         if (histories.isEmpty()) {
             throw new IOException("there is no backup at this URL");
         }
-        for (History history : histories) {
+        for (BackupHistory history : histories) {
             boolean isShared =
                     histories.stream().filter(each -> each.name().equals(history.name())).count()
                             > 1;
@@ -170,13 +170,14 @@ public final class HistoryChoice {
      * @param warnings is told if the choice rests on clocks, or may not be what the user wants
      * @throws IOException with the histories that there are
      */
-    public Extent choose(String name, Goal goal, Consumer<String> warnings) throws IOException {
+    public Extent choose(String name, RestoreGoal goal, Consumer<String> warnings)
+            throws IOException {
         List<Extent> offered = named(name);
         if (offered.stream().allMatch(each -> each.first() == null)) {
             throw new IOException("the backup has no complete copy yet");
         }
         Extent chosen =
-                goal.equals(Goal.NEWEST)
+                goal.equals(RestoreGoal.NEWEST)
                         ? newest(offered, warnings)
                         : past(offered, goal, warnings);
         if (!chosen.has(goal)) {
@@ -190,7 +191,7 @@ public final class HistoryChoice {
         for (Extent other : unlabelled) {
             if (other.last().millis() > chosen.last().millis()) {
                 throw new IOException(
-                        Label.name(other.history().last().name())
+                        SegmentLabel.name(other.history().last().name())
                                 + " is missing or damaged, and its folder has later changes."
                                 + " Choose a history with --history:"
                                 + lines(List.of(chosen, other)));
@@ -204,7 +205,7 @@ public final class HistoryChoice {
         if (open.size() > 1) {
             for (Extent other : open.subList(0, open.size() - 1)) {
                 if (!last.cluster().isEmpty() || other.last().millis() >= start(last).millis()) {
-                    throw several(Goal.NEWEST, open);
+                    throw several(RestoreGoal.NEWEST, open);
                 }
             }
             warnings.accept(
@@ -252,7 +253,7 @@ public final class HistoryChoice {
                     // But a main store may go on beside a trial restore of it.
                     && (isOfKeyspace
                             || extent.last().millis()
-                                    <= start(other).millis() + Goal.SKEW_MILLIS)) {
+                                    <= start(other).millis() + RestoreGoal.SKEW_MILLIS)) {
                 return true;
             }
             boolean isUnlabelled = other.cluster().isEmpty() || extent.cluster().isEmpty();
@@ -270,12 +271,12 @@ public final class HistoryChoice {
         Moment end = earlier.last();
         return start.index() > end.index()
                 && start.revision() >= end.revision()
-                && start.millis() + Goal.SKEW_MILLIS > end.millis();
+                && start.millis() + RestoreGoal.SKEW_MILLIS > end.millis();
     }
 
     /** The first moment that a history has, even if it cannot be restored. */
     public static Moment start(Extent extent) throws IOException {
-        for (History.Stretch stretch : extent.history().stretches()) {
+        for (BackupHistory.Stretch stretch : extent.history().stretches()) {
             Moment first = stretch.segment().first();
             if (first != null) {
                 return first;
@@ -284,7 +285,7 @@ public final class HistoryChoice {
         return extent.last();
     }
 
-    private Extent past(List<Extent> offered, Goal goal, Consumer<String> warnings)
+    private Extent past(List<Extent> offered, RestoreGoal goal, Consumer<String> warnings)
             throws IOException {
         List<Extent> found = new ArrayList<>();
         for (Extent each : offered) {
@@ -301,7 +302,7 @@ public final class HistoryChoice {
             // Whoever notes the time after a write has a time just after that write's own.
             for (Extent each : open) {
                 if (each.beginsBefore(goal)
-                        && goal.millis() <= each.last().millis() + Goal.SKEW_MILLIS) {
+                        && goal.millis() <= each.last().millis() + RestoreGoal.SKEW_MILLIS) {
                     found.add(each);
                     warnings.accept(
                             "the backup ends shortly before "
@@ -326,7 +327,8 @@ public final class HistoryChoice {
                                     && other.beginsBefore(goal)
                                     && !(other.cluster().isEmpty()
                                             && other.last().millis() < start(chosen).millis())
-                                    && (goal.revision() == Goal.ANY || open.contains(chosen));
+                                    && (goal.revision() == RestoreGoal.ANY
+                                            || open.contains(chosen));
             if (isRival || other.equals(chosen)) {
                 rivals.add(other);
             }
@@ -338,12 +340,12 @@ public final class HistoryChoice {
     }
 
     /** The history that was the present at a time after its end; null if there is none. */
-    private @Nullable Extent idleAt(List<Extent> offered, Goal goal) throws IOException {
+    private @Nullable Extent idleAt(List<Extent> offered, RestoreGoal goal) throws IOException {
         Extent present = null;
         for (Extent each : offered) {
             present = start(each).millis() <= goal.millis() ? each : present;
         }
-        if (goal.millis() == Goal.ANY || present == null || !present.beginsBefore(goal)) {
+        if (goal.millis() == RestoreGoal.ANY || present == null || !present.beginsBefore(goal)) {
             return null;
         }
         for (Extent next : all) {
@@ -356,8 +358,8 @@ public final class HistoryChoice {
     }
 
     /** Whether a time is between a history and the next one, which begins at the same revision. */
-    private boolean isUnchangedUntil(Extent extent, Goal goal) throws IOException {
-        if (goal.millis() == Goal.ANY || !extent.beginsBefore(goal)) {
+    private boolean isUnchangedUntil(Extent extent, RestoreGoal goal) throws IOException {
+        if (goal.millis() == RestoreGoal.ANY || !extent.beginsBefore(goal)) {
             return false;
         }
         for (Extent next : all) {
@@ -373,7 +375,7 @@ public final class HistoryChoice {
     }
 
     /** Whether two histories that both have a goal have the same state there. */
-    private boolean agree(Extent one, Extent other, Goal goal) throws IOException {
+    private boolean agree(Extent one, Extent other, RestoreGoal goal) throws IOException {
         Segment oneLast = one.history().last();
         Segment otherLast = other.history().last();
         boolean isHandover =
@@ -385,8 +387,8 @@ public final class HistoryChoice {
                 || catalog.overtakes(otherLast, oneLast);
     }
 
-    private static String segmentAt(Extent extent, Goal goal) throws IOException {
-        for (History.Stretch stretch : extent.history().stretches()) {
+    private static String segmentAt(Extent extent, RestoreGoal goal) throws IOException {
+        for (BackupHistory.Stretch stretch : extent.history().stretches()) {
             Moment limit = stretch.limit();
             if (limit != null && (!goal.includes(limit) || goal.isMetBy(limit))) {
                 return stretch.segment().name();
@@ -395,17 +397,17 @@ public final class HistoryChoice {
         return extent.history().last().name();
     }
 
-    private static IOException lacks(List<Extent> offered, Goal goal) {
+    private static IOException lacks(List<Extent> offered, RestoreGoal goal) {
         List<Extent> before = offered.stream().filter(each -> each.beginsBefore(goal)).toList();
         String last =
-                goal.millis() == Goal.ANY || before.isEmpty()
+                goal.millis() == RestoreGoal.ANY || before.isEmpty()
                         ? ""
                         : " The last moment before it is " + before.getLast().last() + ".";
         return new IOException(
                 "the backup does not have " + goal + "." + last + " It has:" + lines(offered));
     }
 
-    private static IOException several(Goal goal, List<Extent> rivals) {
+    private static IOException several(RestoreGoal goal, List<Extent> rivals) {
         return new IOException(
                 "several histories may have "
                         + goal

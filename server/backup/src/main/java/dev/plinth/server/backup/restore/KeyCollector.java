@@ -15,7 +15,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps the newest pairs of a replay that have one key or prefix, and nothing else. */
-public final class KeyCollector implements Replay.Receiver {
+public final class KeyCollector implements BackupReplay.Receiver {
     private final MemorySegment wanted;
     private final boolean isPrefix;
     private final KeyValueView pair = new KeyValueView();

@@ -7,10 +7,10 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.backup.BackupStatus;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.backup.restore.Goal;
+import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.KeyCollector;
-import dev.plinth.server.backup.restore.Replay;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.server.sim.CommittedLog;
 import dev.plinth.server.sim.StoreModel;
 import dev.plinth.server.sim.Violation;
@@ -37,7 +37,7 @@ public final class BackupCheck {
                     .build();
 
     /** Collects one restore. */
-    private static final class State implements Replay.Receiver, Replay.Observer {
+    private static final class State implements BackupReplay.Receiver, BackupReplay.Observer {
         private final KeyCollector keys = new KeyCollector(new byte[0], true);
         private final Set<Long> leases = new TreeSet<>();
 
@@ -102,7 +102,7 @@ public final class BackupCheck {
                 choice.keepKeyspace(cluster);
                 choice.keepGroup(cluster);
             }
-            Goal goal = new Goal(status.revision(), Goal.ANY);
+            RestoreGoal goal = new RestoreGoal(status.revision(), RestoreGoal.ANY);
             for (HistoryChoice.Extent extent : choice.named("")) {
                 try {
                     restore(archive, choice.choose(extent.name(), goal, _ -> {}), goal);
@@ -123,7 +123,7 @@ public final class BackupCheck {
         List<String> warnings = new ArrayList<>();
         HistoryChoice.Extent newest;
         try {
-            newest = choice.choose("", Goal.NEWEST, warnings::add);
+            newest = choice.choose("", RestoreGoal.NEWEST, warnings::add);
         } catch (IOException _) {
             return;
         }
@@ -133,10 +133,10 @@ public final class BackupCheck {
         }
     }
 
-    private void restore(Archive archive, HistoryChoice.Extent extent, Goal goal)
+    private void restore(Archive archive, HistoryChoice.Extent extent, RestoreGoal goal)
             throws IOException {
         State state = new State();
-        Moment reached = new Replay(archive, extent.history(), goal, state, state).run();
+        Moment reached = new BackupReplay(archive, extent.history(), goal, state, state).run();
         if (reached.revision() != goal.revision()) {
             throw new Violation("backup", "a restore of " + goal + " gives " + reached);
         }

@@ -3,7 +3,7 @@ package dev.plinth.server.sim.backup;
 import static dev.plinth.server.sim.SimulationOptions.MILLI;
 import static dev.plinth.server.sim.SimulationOptions.SECOND;
 
-import dev.plinth.server.backup.Schedule;
+import dev.plinth.server.backup.BackupSchedule;
 import dev.plinth.server.backup.SharedBackups;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.Target;
@@ -55,7 +55,7 @@ public final class KeyspaceBackups implements SharedBackups.Threads {
             Events process,
             SimulatedTarget target,
             Function<Target, Archive> archives,
-            Schedule main,
+            BackupSchedule main,
             RandomGenerator random) {
         this.machine = machine;
         this.process = process;
@@ -73,11 +73,11 @@ public final class KeyspaceBackups implements SharedBackups.Threads {
                                 main.retainedCopies()),
                         new TargetFolder(view, ""),
                         archives,
-                        new Schedule.Pace(
+                        new BackupSchedule.Pace(
                                 BEAT_NANOS,
                                 BEAT_NANOS,
                                 main.pace().checksEachUpload(),
-                                main.pace().mergedPieces()),
+                                main.pace().mergedDeltas()),
                         machine.clock(),
                         metrics,
                         this,
@@ -121,7 +121,7 @@ public final class KeyspaceBackups implements SharedBackups.Threads {
     }
 
     @Override
-    public Executor upkeep() {
+    public Executor maintenance() {
         return this::execute;
     }
 

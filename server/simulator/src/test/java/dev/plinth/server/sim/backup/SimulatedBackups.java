@@ -4,12 +4,12 @@ import static dev.plinth.server.sim.SimulationOptions.MILLI;
 import static dev.plinth.server.sim.SimulationOptions.SECOND;
 
 import dev.plinth.server.backup.Backup;
+import dev.plinth.server.backup.BackupLeadership;
+import dev.plinth.server.backup.BackupSchedule;
 import dev.plinth.server.backup.BackupStatus;
 import dev.plinth.server.backup.Journal;
 import dev.plinth.server.backup.JournalFile;
-import dev.plinth.server.backup.Leadership;
 import dev.plinth.server.backup.MemberLeadership;
-import dev.plinth.server.backup.Schedule;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Target;
@@ -50,7 +50,7 @@ public final class SimulatedBackups {
         private final SimulatedMember slot;
         private final int life;
         private final @Nullable KeyFile key = drawKey();
-        private final Leadership leadership;
+        private final BackupLeadership leadership;
         private final Backup backup;
         private @Nullable CompletableFuture<Void> announcement;
         private boolean isAnnounced;
@@ -163,7 +163,7 @@ public final class SimulatedBackups {
     private final List<KeyspaceBackups> ofKeyspaces = new ArrayList<>();
     private final List<Running> processes = new ArrayList<>();
     private final SimulatedTarget target;
-    private final Schedule schedule;
+    private final BackupSchedule schedule;
     private final boolean isUsed;
     private final int slowdown;
     private final int bufferBytes;
@@ -213,7 +213,7 @@ public final class SimulatedBackups {
         this.jumpMillis = new long[members.length];
         this.keyKinds = 1 + random.nextInt(hasKeyspaces ? 2 : 4);
         this.schedule =
-                new Schedule(
+                new BackupSchedule(
                         (20 + random.nextInt(200)) * MILLI * slowdown,
                         random.nextBoolean()
                                 ? HOUR_MILLIS
@@ -221,7 +221,7 @@ public final class SimulatedBackups {
                         random.nextBoolean() ? HOUR_MILLIS : random.nextInt(3000),
                         1 + random.nextInt(3),
                         (512 << random.nextInt(5)) + options.longKeyBytes(),
-                        new Schedule.Pace(
+                        new BackupSchedule.Pace(
                                 (200 + random.nextInt(800)) * MILLI * slowdown,
                                 (100 + random.nextInt(200)) * MILLI * slowdown,
                                 random.nextBoolean(),

@@ -3,11 +3,11 @@ package dev.plinth.server.backup;
 import java.lang.foreign.MemorySegment;
 
 /** A ring with memory of its own. */
-final class FlatRing implements Ring {
+final class FlatRingBuffer implements RingBuffer {
     private final MemorySegment memory;
     private long end;
 
-    FlatRing(MemorySegment memory) {
+    FlatRingBuffer(MemorySegment memory) {
         this.memory = memory;
     }
 

@@ -11,12 +11,12 @@ import org.jspecify.annotations.Nullable;
  * One look at the segments of a target, and at how they are related. It remembers what it has read,
  * so a later look needs a new catalog. One thread.
  */
-public final class Catalog {
+public final class SegmentListing {
     private final Archive archive;
     private final Map<String, Segment> known = new HashMap<>();
     private @Nullable List<Segment> all;
 
-    public Catalog(Archive archive) {
+    public SegmentListing(Archive archive) {
         this.archive = archive;
     }
 
@@ -44,15 +44,15 @@ public final class Catalog {
     }
 
     /** The history that ends with a segment. */
-    public History history(Segment last) {
-        return new History(this, archive, last);
+    public BackupHistory history(Segment last) {
+        return new BackupHistory(this, archive, last);
     }
 
     /** The histories that are not just the beginning of another one, oldest first. */
-    public List<History> histories() throws IOException {
+    public List<BackupHistory> histories() throws IOException {
         List<Segment> ends = new ArrayList<>(segments());
         for (Segment segment : segments()) {
-            Label label = segment.label();
+            SegmentLabel label = segment.label();
             String parent = label == null ? null : label.parent();
             if (label != null
                     && parent != null
@@ -60,7 +60,7 @@ public final class Catalog {
                 ends.remove(segment(parent));
             }
         }
-        List<History> histories = new ArrayList<>();
+        List<BackupHistory> histories = new ArrayList<>();
         for (Segment segment : List.copyOf(ends)) {
             if (segment.end() == null || isRepeated(segment, ends)) {
                 ends.remove(segment);
@@ -87,7 +87,7 @@ public final class Catalog {
      * no clock: the other one had ended then, and a cluster that runs keeps adding heartbeats.
      */
     public boolean succeeds(Segment later, Segment earlier) throws IOException {
-        Label label = later.label();
+        SegmentLabel label = later.label();
         Long seen = label == null ? null : label.seen().get(earlier.name());
         return label != null
                 && seen != null
@@ -99,7 +99,7 @@ public final class Catalog {
      * Whether a segment has only grown by a deposed leader's last upload before a new history. A
      * lower index alone proves nothing: a restored cluster counts from the start again.
      */
-    private static boolean endsBeforeGap(Segment earlier, Label later) throws IOException {
+    private static boolean endsBeforeGap(Segment earlier, SegmentLabel later) throws IOException {
         Moment end = earlier.end();
         return end != null
                 && later.parent() == null

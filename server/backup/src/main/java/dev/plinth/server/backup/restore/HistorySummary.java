@@ -1,13 +1,13 @@
 package dev.plinth.server.backup.restore;
 
 import dev.plinth.server.backup.archive.Archive;
-import dev.plinth.server.backup.archive.Catalog;
+import dev.plinth.server.backup.archive.BackupHistory;
+import dev.plinth.server.backup.archive.BackupHistory.Link;
 import dev.plinth.server.backup.archive.Copy;
-import dev.plinth.server.backup.archive.History;
-import dev.plinth.server.backup.archive.History.Link;
-import dev.plinth.server.backup.archive.Label;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Segment;
+import dev.plinth.server.backup.archive.SegmentLabel;
+import dev.plinth.server.backup.archive.SegmentListing;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -22,7 +22,7 @@ import java.util.Set;
  * @param problems missing and damaged objects that a restore may need
  * @param bytes the stored size of the history
  */
-public record HistorySurvey(List<Span> spans, List<String> problems, long bytes) {
+public record HistorySummary(List<Span> spans, List<String> problems, long bytes) {
     private static final int LOOKS_MAX = 4;
 
     /** Every moment from {@code first} to {@code last} can be restored. */
@@ -33,12 +33,12 @@ public record HistorySurvey(List<Span> spans, List<String> problems, long bytes)
      *
      * @param check what reading the objects has shown; {@link ContentCheck#NONE} if they were not
      */
-    public static HistorySurvey of(Archive archive, History history, ContentCheck check)
+    public static HistorySummary of(Archive archive, BackupHistory history, ContentCheck check)
             throws IOException {
         // A member may be deleting what has expired. Only what two looks find is really missing.
-        HistorySurvey survey = look(archive, history, check);
+        HistorySummary survey = look(archive, history, check);
         for (int looks = 1; looks < LOOKS_MAX && !survey.problems().isEmpty(); looks++) {
-            HistorySurvey before = survey;
+            HistorySummary before = survey;
             survey = look(archive, history, check);
             if (survey.problems().equals(before.problems())) {
                 break;
@@ -47,16 +47,16 @@ public record HistorySurvey(List<Span> spans, List<String> problems, long bytes)
         return survey;
     }
 
-    private static HistorySurvey look(Archive archive, History seen, ContentCheck check)
+    private static HistorySummary look(Archive archive, BackupHistory seen, ContentCheck check)
             throws IOException {
-        Catalog catalog = new Catalog(archive);
-        History history = catalog.history(catalog.segment(seen.last().name()));
+        SegmentListing catalog = new SegmentListing(archive);
+        BackupHistory history = catalog.history(catalog.segment(seen.last().name()));
         // In this order, because a member may be writing: a copy's object comes after its content.
         List<Copy> copies = history.copies();
         List<String> problems = new ArrayList<>();
         Set<String> stored = new HashSet<>();
         long bytes = 0;
-        for (History.Stretch stretch : history.stretches()) {
+        for (BackupHistory.Stretch stretch : history.stretches()) {
             String damage = stretch.segment().damage();
             if (damage != null) {
                 problems.add(damage);
@@ -75,10 +75,10 @@ public record HistorySurvey(List<Span> spans, List<String> problems, long bytes)
         Coverage listed = new Coverage();
         Coverage usable = new Coverage();
         List<Link> damaged = new ArrayList<>();
-        History.Links links = history.links(firstIndex(copies));
+        BackupHistory.Links links = history.links(firstIndex(copies));
         for (Link link = links.next(); link != null; link = links.next()) {
-            String name = link.piece().name();
-            bytes += link.piece().bytes();
+            String name = link.delta().name();
+            bytes += link.delta().bytes();
             listed.add(link);
             if (check.damaged().containsKey(name)) {
                 damaged.add(link);
@@ -87,14 +87,14 @@ public record HistorySurvey(List<Span> spans, List<String> problems, long bytes)
             }
         }
         for (Link link : damaged) {
-            if (usable.reach(link.piece().after()).index() < link.last().index()) {
-                problems.add(Objects.requireNonNull(check.damaged().get(link.piece().name())));
+            if (usable.reach(link.delta().after()).index() < link.last().index()) {
+                problems.add(Objects.requireNonNull(check.damaged().get(link.delta().name())));
             }
         }
         if (!copies.isEmpty()) {
             findGaps(history, copies, listed, problems);
         }
-        return new HistorySurvey(spans(usableCopies, usable), problems, bytes);
+        return new HistorySummary(spans(usableCopies, usable), problems, bytes);
     }
 
     /** No restore needs the changes up to this index. */
@@ -116,7 +116,7 @@ public record HistorySurvey(List<Span> spans, List<String> problems, long bytes)
         return isUsable;
     }
 
-    private static List<Span> spans(List<Copy> copies, Coverage pieces) {
+    private static List<Span> spans(List<Copy> copies, Coverage deltas) {
         List<Span> spans = new ArrayList<>();
         for (Copy copy : copies) {
             if (!spans.isEmpty() && copy.ready().index() <= spans.getLast().last().index()) {
@@ -124,7 +124,7 @@ public record HistorySurvey(List<Span> spans, List<String> problems, long bytes)
                 spans.add(new Span(span.first(), span.last(), span.copies() + 1));
                 continue;
             }
-            Moment last = pieces.reach(copy.start());
+            Moment last = deltas.reach(copy.start());
             if (last.index() >= copy.ready().index()) {
                 spans.add(new Span(copy.ready(), last, 1));
             }
@@ -133,13 +133,13 @@ public record HistorySurvey(List<Span> spans, List<String> problems, long bytes)
     }
 
     private static void findGaps(
-            History history, List<Copy> copies, Coverage pieces, List<String> problems)
+            BackupHistory history, List<Copy> copies, Coverage deltas, List<String> problems)
             throws IOException {
-        // Not the history's end, which may have moved on since the pieces were listed.
-        Moment to = pieces.last(copies.getLast().ready());
-        Label label = history.last().label();
+        // Not the history's end, which may have moved on since the deltas were listed.
+        Moment to = deltas.last(copies.getLast().ready());
+        SegmentLabel label = history.last().label();
         to = label != null && label.start().index() > to.index() ? label.start() : to;
-        for (Coverage.Period gap : pieces.gaps(copies.getFirst().start(), to)) {
+        for (Coverage.Period gap : deltas.gaps(copies.getFirst().start(), to)) {
             if (!hasExpired(history, gap)) {
                 problems.add(
                         "%s lacks the changes from %s to %s"
@@ -152,9 +152,10 @@ public record HistorySurvey(List<Span> spans, List<String> problems, long bytes)
      * A segment's changes before its oldest copy expire on their own if the segment before it
      * belongs to another cluster, or if release 0.3 leads.
      */
-    private static boolean hasExpired(History history, Coverage.Period gap) throws IOException {
+    private static boolean hasExpired(BackupHistory history, Coverage.Period gap)
+            throws IOException {
         Segment segment = history.since(gap.after().index()).getFirst().segment();
-        Label label = segment.label();
+        SegmentLabel label = segment.label();
         return label != null
                 && label.parent() != null
                 && label.start().isSameEntry(gap.after())

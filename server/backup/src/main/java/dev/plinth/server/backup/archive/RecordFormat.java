@@ -9,7 +9,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The content of objects. A part of a copy is a series of rows. A piece is a series of entries,
+ * The content of objects. A part of a copy is a series of rows. A delta is a series of entries,
  * each with the rows that it has written to the database. Numbers are big-endian.
  *
  * <pre>
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *   row     bucket (1)  size of the key (4)  size of the value, or -1 to delete (4)  key  value
  * </pre>
  */
-public final class Records {
+public final class RecordFormat {
     /** Size of an entry without rows. */
     public static final int ENTRY_BYTES = 32;
 
@@ -51,10 +51,10 @@ public final class Records {
         void row(SchemaBucket bucket, MemorySegment key, @Nullable MemorySegment value);
     }
 
-    /** An entry of a piece, with its encoded rows. */
+    /** An entry of a delta, with its encoded rows. */
     public record Entry(Moment moment, ByteBuffer rows) {}
 
-    private Records() {}
+    private RecordFormat() {}
 
     /** Writes the start of an entry of {@code size} bytes. */
     public static void putEntry(

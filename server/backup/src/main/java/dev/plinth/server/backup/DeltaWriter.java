@@ -1,30 +1,30 @@
 package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Archive;
-import dev.plinth.server.backup.archive.Piece;
+import dev.plinth.server.backup.archive.Delta;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** Stores entries of the journal as pieces. One thread. */
-final class PieceWriter {
+/** Stores entries of the journal as deltas. One thread. */
+final class DeltaWriter {
     /**
-     * A stored piece.
+     * A stored delta.
      *
      * @param end the place after it
      */
-    record Written(Piece piece, Journal.Place end) {}
+    record Written(Delta delta, Journal.Place end) {}
 
     private final Archive archive;
     private final BackupContext context;
     private byte[] buffer = {};
 
-    PieceWriter(Archive archive, BackupContext context) {
+    DeltaWriter(Archive archive, BackupContext context) {
         this.archive = archive;
         this.context = context;
     }
 
     /**
-     * Stores the entries after a place, as far as one piece has room. There must be some.
+     * Stores the entries after a place, as far as one delta has room. There must be some.
      *
      * @param bytes the size of these entries in the journal
      * @return null if the journal no longer has them
@@ -40,8 +40,8 @@ final class PieceWriter {
         if (batch == null) {
             return null;
         }
-        Piece piece = new Piece(segment, from.moment(), batch.end().moment(), 0);
-        context.metrics().writtenBytes.add(archive.write(piece.name(), batch.content()));
-        return new Written(piece, batch.end());
+        Delta delta = new Delta(segment, from.moment(), batch.end().moment(), 0);
+        context.metrics().writtenBytes.add(archive.write(delta.name(), batch.content()));
+        return new Written(delta, batch.end());
     }
 }

@@ -1,11 +1,11 @@
 package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Archive;
-import dev.plinth.server.backup.archive.Catalog;
 import dev.plinth.server.backup.archive.Ids;
-import dev.plinth.server.backup.archive.Label;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Segment;
+import dev.plinth.server.backup.archive.SegmentLabel;
+import dev.plinth.server.backup.archive.SegmentListing;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * segment that points to the last one. A restarted cluster cannot tell whether it was copied, and
  * this way, it need not.
  */
-final class Takeover {
+final class SegmentChooser {
     /** How many of the newest segments of its cluster a leader looks at. */
     private static final int LABELLED = 8;
 
@@ -40,10 +40,10 @@ final class Takeover {
     private final BackupContext context;
     private volatile boolean hasSeenEncryption;
     private @Nullable Look look;
-    private @Nullable Shift lost;
+    private @Nullable WriterSession lost;
     private long lostNanos;
 
-    Takeover(Archive archive, BackupContext context) {
+    SegmentChooser(Archive archive, BackupContext context) {
         this.archive = archive;
         this.context = context;
     }
@@ -61,8 +61,8 @@ final class Takeover {
         }
     }
 
-    /** The target no longer has the segment of a shift. */
-    void lost(Shift ended) {
+    /** The target no longer has the segment of a session. */
+    void lost(WriterSession ended) {
         lost = ended;
         lostNanos = context.clock().monotonicNanos();
     }
@@ -77,7 +77,7 @@ final class Takeover {
      *
      * @param ownFromIndex the first index that is certainly not before this process's announcement
      */
-    @Nullable Shift step(long ownFromIndex) throws IOException {
+    @Nullable WriterSession step(long ownFromIndex) throws IOException {
         if (look == null) {
             look = look();
         }
@@ -86,7 +86,7 @@ final class Takeover {
             return null;
         }
         look = null;
-        Leadership.require(taken.caughtUp());
+        BackupLeadership.require(taken.caughtUp());
         Journal.Place now = context.journal().awaitEnd();
         return now == null || !context.member().leads() || context.member().term() != taken.term()
                 ? null
@@ -107,7 +107,7 @@ final class Takeover {
         int labelled = 0;
         int unlabelled = 0;
         long number = 0;
-        for (Segment segment : new Catalog(archive).segments().reversed()) {
+        for (Segment segment : new SegmentListing(archive).segments().reversed()) {
             number = Math.max(number, segment.number());
             if (segment.mayBeOf(context.member().cluster())
                     && (segment.label() == null ? unlabelled++ < UNLABELLED : labelled++ < LABELLED)
@@ -121,16 +121,17 @@ final class Takeover {
 
     /** A copy to a bare mount point would fill the wrong disk, so wait a while for the volume. */
     private void awaitVolume(List<String> names) throws IOException {
-        Shift ended = lost;
+        WriterSession ended = lost;
         if (ended != null
                 && !context.hasPassed(context.pace().heartbeatNanos(), lostNanos)
                 && names.stream().allMatch(ended.segment::equals)
-                && new Catalog(archive).segment(ended.segment).label() == null) {
+                && new SegmentListing(archive).segment(ended.segment).label() == null) {
             throw new IOException(ended.absence());
         }
     }
 
-    private Shift decide(Look taken, Journal.Place now, long ownFromIndex) throws IOException {
+    private WriterSession decide(Look taken, Journal.Place now, long ownFromIndex)
+            throws IOException {
         Map<String, Long> seen = new HashMap<>();
         for (Segment segment : taken.newest()) {
             seen.put(segment.name(), segment.endIndex());
@@ -145,11 +146,11 @@ final class Takeover {
                 boolean mayAdd =
                         end.moment().index() >= ownFromIndex
                                 && isOpen(segment, end, taken.newest());
-                Label label = segment.label();
+                SegmentLabel label = segment.label();
                 String history = label == null ? segment.name() : label.history();
                 tell("continuing the backup", history, end.moment());
                 if (mayAdd && label != null) {
-                    return new Shift(segment.name(), label, end, taken.term());
+                    return new WriterSession(segment.name(), label, end, taken.term());
                 }
                 String name = mayAdd ? segment.name() : newName();
                 seen.remove(name);
@@ -161,10 +162,10 @@ final class Takeover {
             }
         }
         String name = newName();
-        Shift shift = begin(taken, name, label(name, taken, null, now, now, seen), now);
+        WriterSession session = begin(taken, name, label(name, taken, null, now, now, seen), now);
         tell("beginning a new history of the backup", name, now.moment());
         context.metrics().histories.increment();
-        return shift;
+        return session;
     }
 
     /** Null unless this member can go on from the end of a segment. */
@@ -178,7 +179,7 @@ final class Takeover {
 
     /** A segment has one key. And only a new label can say that it is newer than another one. */
     private boolean isOpen(Segment segment, Journal.Place end, List<Segment> newest) {
-        Label label = segment.label();
+        SegmentLabel label = segment.label();
         return label == null
                 ? segment.damage() == null
                 : label.key().equals(archive.keyId())
@@ -187,7 +188,7 @@ final class Takeover {
     }
 
     private void warnOfOtherKey(List<Segment> newest) {
-        Label label = newest.isEmpty() ? null : newest.getFirst().label();
+        SegmentLabel label = newest.isEmpty() ? null : newest.getFirst().label();
         if (label != null && !label.key().isEmpty() && !archive.hasKey(label.key())) {
             context.log()
                     .warn(
@@ -205,14 +206,14 @@ final class Takeover {
         return archive.newSegment(context.clock().wallMillis(), context.random());
     }
 
-    private Label label(
+    private SegmentLabel label(
             String history,
             Look taken,
             @Nullable String parent,
             Journal.Place start,
             Journal.Place now,
             Map<String, Long> seen) {
-        return new Label(
+        return new SegmentLabel(
                 history,
                 context.member().cluster(),
                 taken.number(),
@@ -223,10 +224,10 @@ final class Takeover {
                 seen);
     }
 
-    private Shift begin(Look taken, String segment, Label label, Journal.Place start)
+    private WriterSession begin(Look taken, String segment, SegmentLabel label, Journal.Place start)
             throws IOException {
         context.metrics().writtenBytes.add(archive.write(segment, label));
-        return new Shift(segment, label, start, taken.term());
+        return new WriterSession(segment, label, start, taken.term());
     }
 
     private void tell(String what, String history, Moment at) {

@@ -2,7 +2,7 @@ package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.BadObjectException;
-import dev.plinth.server.backup.archive.Piece;
+import dev.plinth.server.backup.archive.Delta;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -10,55 +10,55 @@ import java.util.Deque;
 import java.util.List;
 
 /**
- * Replaces many small pieces by one. It writes that from the journal, so it downloads none of them,
+ * Replaces many small deltas by one. It writes that from the journal, so it downloads none of them,
  * and it deletes them only after it has read the new one back. It overwrites nothing, and it stops
  * while the target refuses deletions, as merging would then only add objects. One thread, and one
- * shift.
+ * session.
  */
-final class Merger {
+final class DeltaMerger {
     /** Fewer are large enough already, and not worth a second upload. */
-    private static final int PIECES_MIN = 8;
+    private static final int DELTAS_MIN = 8;
 
-    /** A piece whose predecessors are still to be deleted. */
-    private record Merged(Piece piece, long nanos) {}
+    /** A delta whose predecessors are still to be deleted. */
+    private record Merged(Delta delta, long nanos) {}
 
-    private final Shift shift;
+    private final WriterSession session;
     private final Archive archive;
-    private final PieceWriter writer;
+    private final DeltaWriter writer;
     private final BackupContext context;
     private final Deque<Merged> merged = new ArrayDeque<>();
     private Journal.Place from;
-    private long piecesBefore;
+    private long deltasBefore;
     private boolean isDeletionRefused;
 
-    Merger(Shift shift, Archive archive, PieceWriter writer, BackupContext context) {
-        this.shift = shift;
+    DeltaMerger(WriterSession session, Archive archive, DeltaWriter writer, BackupContext context) {
+        this.session = session;
         this.archive = archive;
         this.writer = writer;
         this.context = context;
-        this.from = shift.first;
+        this.from = session.first;
     }
 
-    /** Stores a merged piece, if one is due. Returns whether it did something. */
+    /** Stores a merged delta, if one is due. Returns whether it did something. */
     boolean merge() throws IOException {
-        long count = shift.pieces.get();
-        Journal.Place to = shift.uploaded;
-        long pieces = count - piecesBefore;
+        long count = session.deltas.get();
+        Journal.Place to = session.uploaded;
+        long deltas = count - deltasBefore;
         long bytes = to.position() - from.position();
         long bytesMax =
                 Math.min(context.schedule().objectBytes(), context.journal().likelyBytes() / 2);
-        if (pieces < context.pace().mergedPieces() && bytes < bytesMax * 3 / 4) {
+        if (deltas < context.pace().mergedDeltas() && bytes < bytesMax * 3 / 4) {
             return false;
         }
         boolean isWorth =
-                pieces >= Math.min(PIECES_MIN, context.pace().mergedPieces()) && bytes > 0;
-        PieceWriter.Written written =
-                isWorth && !isDeletionRefused ? writer.write(shift.segment, from, bytes) : null;
+                deltas >= Math.min(DELTAS_MIN, context.pace().mergedDeltas()) && bytes > 0;
+        DeltaWriter.Written written =
+                isWorth && !isDeletionRefused ? writer.write(session.segment, from, bytes) : null;
         if (written != null) {
-            merged.add(new Merged(written.piece(), context.clock().monotonicNanos()));
+            merged.add(new Merged(written.delta(), context.clock().monotonicNanos()));
         }
         from = to;
-        piecesBefore = count;
+        deltasBefore = count;
         return true;
     }
 
@@ -66,23 +66,23 @@ final class Merger {
         return !merged.isEmpty();
     }
 
-    /** Deletes what a merged piece replaces, once readers have had time to see that. */
+    /** Deletes what a merged delta replaces, once readers have had time to see that. */
     boolean deleteReplaced() throws IOException {
         Merged oldest = merged.peek();
         if (oldest == null || !context.hasPassed(context.pace().checkNanos(), oldest.nanos())) {
             return false;
         }
-        Piece piece = oldest.piece();
+        Delta delta = oldest.delta();
         List<String> replaced = new ArrayList<>();
-        Archive.Pieces pieces = archive.pieces(shift.segment, piece.after().index() + 1);
-        for (Piece other = pieces.next();
-                other != null && other.last().index() <= piece.last().index();
-                other = pieces.next()) {
-            if (piece.replaces(other)) {
+        Archive.Deltas deltas = archive.deltas(session.segment, delta.after().index() + 1);
+        for (Delta other = deltas.next();
+                other != null && other.last().index() <= delta.last().index();
+                other = deltas.next()) {
+            if (delta.replaces(other)) {
                 replaced.add(other.name());
             }
         }
-        if (isReadable(piece)) {
+        if (isReadable(delta)) {
             isDeletionRefused = true;
             for (String name : replaced) {
                 archive.delete(name);
@@ -93,9 +93,9 @@ final class Merger {
         return true;
     }
 
-    private boolean isReadable(Piece piece) throws IOException {
+    private boolean isReadable(Delta delta) throws IOException {
         try {
-            var _ = archive.read(piece.name());
+            var _ = archive.read(delta.name());
             return true;
         } catch (BadObjectException _) {
             return false;

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  * hours. A turn costs one listing and at most one check, until it finds something missing. One
  * thread at a time, except for {@link #losses}.
  */
-final class TargetWatch {
+final class TargetMonitor {
     private static final String WORK = "list the target";
 
     /** A younger check is not repeated without a reason, because each request may cost money. */
@@ -39,7 +39,7 @@ final class TargetWatch {
     /**
      * @param keyspaces the folder that has one for each keyspace
      */
-    TargetWatch(Target keyspaces, Schedule.Pace pace, Clock clock) {
+    TargetMonitor(Target keyspaces, BackupSchedule.Pace pace, Clock clock) {
         this.keyspaces = keyspaces;
         this.freshNanos = FRESH_BEATS * pace.heartbeatNanos();
         this.sweepNanos = SWEEP_BEATS * pace.heartbeatNanos();
@@ -58,7 +58,8 @@ final class TargetWatch {
     void turn(Map<KeyspaceBackup, String> running) {
         boolean hasNewLoss = countLosses(running.keySet());
         // Before the listing, so that each of these had its folder when that began.
-        List<Vouched> vouched = running.entrySet().stream().flatMap(TargetWatch::vouched).toList();
+        List<Vouched> vouched =
+                running.entrySet().stream().flatMap(TargetMonitor::vouched).toList();
         Set<String> folders;
         try {
             folders = vouched.isEmpty() ? Set.of() : Set.copyOf(keyspaces.folders());
@@ -79,19 +80,20 @@ final class TargetWatch {
         vouched.stream()
                 .filter(each -> now - each.checkedNanos() >= freshNanos)
                 // A check that fails tries again by itself, and would always be the oldest.
-                .filter(each -> !progress(each.backup()).problems.containsKey(Upkeep.CHECK))
+                .filter(each ->
+                        !progress(each.backup()).problems.containsKey(BackupMaintenance.CHECK))
                 .max(Comparator.comparingLong(each -> now - each.checkedNanos()))
                 .ifPresent(oldest -> oldest.backup().checkSoon());
     }
 
     private static Stream<Vouched> vouched(Map.Entry<KeyspaceBackup, String> replica) {
-        Shift.Proof proof = progress(replica.getKey()).proof();
+        WriterSession.Proof proof = progress(replica.getKey()).proof();
         return proof == null
                 ? Stream.of()
                 : Stream.of(new Vouched(replica.getValue(), replica.getKey(), proof.nanos()));
     }
 
-    private static Progress progress(KeyspaceBackup backup) {
+    private static BackupProgress progress(KeyspaceBackup backup) {
         return backup.backup().context().progress();
     }
 

@@ -13,7 +13,7 @@ import java.nio.file.attribute.BasicFileAttributes;
  * system have. The more room is left, the larger a folder may be, so this needs no knowledge of the
  * other folders, and the largest one stops first. Any thread.
  */
-final class FolderShare {
+final class FolderQuota {
     /** One folder can take four fifths of the room. */
     private static final int TIMES_THE_ROOM = 4;
 
@@ -24,7 +24,7 @@ final class FolderShare {
     /** It ignores deletions, so the folder is measured again before a refusal. Guarded by this. */
     private long bytes = UNKNOWN;
 
-    FolderShare(Path folder) {
+    FolderQuota(Path folder) {
         this.folder = folder;
     }
 

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * Prepares HTTP connections with timeouts, the trusted CAs, and the proxy that the variables
  * choose. The SDK has other rules for proxies than Go, and only knows the CAs of Java. Any thread.
  */
-final class Connections {
+final class HttpClientFactory {
     private static final int CONNECT_MILLIS = 5_000;
     private static final int READ_MILLIS = 30_000;
 
@@ -49,7 +49,7 @@ final class Connections {
     private @Nullable SSLSocketFactory tls;
 
     /** Fails if the file with the CAs is unusable. */
-    Connections(ProxyVariables proxies, S3Location.Trust trust) throws IOException {
+    HttpClientFactory(ProxyVariables proxies, S3Location.Trust trust) throws IOException {
         this.proxies = proxies;
         this.trustsSystem = trust.includesSystem();
         if (trust.file() != null) {
@@ -98,7 +98,7 @@ final class Connections {
     /** A tunnel ignores our headers, and an upload cannot be repeated for an authenticator. */
     private void logIn(HttpURLConnection connection, ProxyVariables.Proxy proxy) {
         if (connection instanceof HttpsURLConnection) {
-            connection.setAuthenticator(logins.computeIfAbsent(proxy, Connections::login));
+            connection.setAuthenticator(logins.computeIfAbsent(proxy, HttpClientFactory::login));
         } else {
             byte[] login = (proxy.user() + ":" + proxy.password()).getBytes(UTF_8);
             connection.setRequestProperty(

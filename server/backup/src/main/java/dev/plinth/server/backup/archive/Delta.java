@@ -5,13 +5,13 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An object with all changes between two moments. Pieces of different members may overlap.
+ * An object with all changes between two moments. Deltas of different members may overlap.
  *
  * @param after the moment before its first entry
  * @param last its last entry
  * @param bytes its stored size; 0 if it is not stored yet
  */
-public record Piece(String segment, Moment after, Moment last, long bytes) {
+public record Delta(String segment, Moment after, Moment last, long bytes) {
     static final String FOLDER = "/changes";
 
     private static final Pattern NAME = Pattern.compile(Moment.NAME + "_" + Moment.NAME);
@@ -20,8 +20,8 @@ public record Piece(String segment, Moment after, Moment last, long bytes) {
         return segment + FOLDER + "/" + last.toName() + "_" + after.toName();
     }
 
-    /** Whether this piece has all changes of another one, and more. */
-    public boolean replaces(Piece other) {
+    /** Whether this delta has all changes of another one, and more. */
+    public boolean replaces(Delta other) {
         return after.index() <= other.after.index()
                 && last.index() >= other.last.index()
                 && last.index() - after.index() > other.last.index() - other.after.index();
@@ -32,10 +32,10 @@ public record Piece(String segment, Moment after, Moment last, long bytes) {
     }
 
     /** Null for an object that someone else has put there. */
-    static @Nullable Piece of(String segment, Target.Item item) {
+    static @Nullable Delta of(String segment, Target.Item item) {
         Matcher name = NAME.matcher(item.name());
         return name.matches()
-                ? new Piece(
+                ? new Delta(
                         segment,
                         Moment.ofName(name.group(2)),
                         Moment.ofName(name.group(1)),

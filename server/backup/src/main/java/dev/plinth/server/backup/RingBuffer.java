@@ -6,7 +6,7 @@ import java.lang.foreign.MemorySegment;
  * Bytes in native memory, of which new ones replace the oldest. A position counts all bytes that
  * were ever written. {@link Journal} says who may use it when.
  */
-interface Ring {
+interface RingBuffer {
     long capacity();
 
     /** How many of the latest bytes it will probably keep, whatever other rings need. */

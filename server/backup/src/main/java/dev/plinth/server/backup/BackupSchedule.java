@@ -10,9 +10,9 @@ import java.util.concurrent.TimeUnit;
  * @param copyIntervalMillis time between two full copies
  * @param retentionMillis how far back a restore must be able to go
  * @param retainedCopies how many full copies stay, however old they are
- * @param objectBytes the size of a piece or a part, before its compression
+ * @param objectBytes the size of a delta or a part, before its compression
  */
-public record Schedule(
+public record BackupSchedule(
         long intervalNanos,
         long copyIntervalMillis,
         long retentionMillis,
@@ -25,8 +25,8 @@ public record Schedule(
     /** Many keyspaces upload at the same time. */
     private static final int KEYSPACE_OBJECT_BYTES = 1 << 20;
 
-    static Schedule of(BackupConfig config, Pace pace) {
-        return new Schedule(
+    static BackupSchedule of(BackupConfig config, Pace pace) {
+        return new BackupSchedule(
                 config.intervalNanos(),
                 TimeUnit.NANOSECONDS.toMillis(config.copyIntervalNanos()),
                 TimeUnit.NANOSECONDS.toMillis(config.retentionNanos()),
@@ -41,7 +41,7 @@ public record Schedule(
      * @param heartbeatNanos the longest time without an upload. Other waits are multiples of it
      * @param checkNanos the time between two checks of the target
      * @param checksEachUpload whether an upload counts only if the segment's label is still there
-     * @param mergedPieces how many small pieces become one
+     * @param mergedDeltas how many small deltas become one
      * @param quiescentNanos the time between two checks while nothing changes; 0 if the backup is
      *     the member's own, which does not quiesce
      */
@@ -49,7 +49,7 @@ public record Schedule(
             long heartbeatNanos,
             long checkNanos,
             boolean checksEachUpload,
-            int mergedPieces,
+            int mergedDeltas,
             long quiescentNanos) {
         private static final long MINUTE = TimeUnit.MINUTES.toNanos(1);
 
@@ -61,8 +61,8 @@ public record Schedule(
 
         /** A pace that does not quiesce. */
         public Pace(
-                long heartbeatNanos, long checkNanos, boolean checksEachUpload, int mergedPieces) {
-            this(heartbeatNanos, checkNanos, checksEachUpload, mergedPieces, 0);
+                long heartbeatNanos, long checkNanos, boolean checksEachUpload, int mergedDeltas) {
+            this(heartbeatNanos, checkNanos, checksEachUpload, mergedDeltas, 0);
         }
 
         /** This pace for one of many keyspaces. It sends no heartbeats. */
@@ -71,7 +71,7 @@ public record Schedule(
                     heartbeatNanos,
                     heartbeatNanos,
                     checksEachUpload,
-                    mergedPieces,
+                    mergedDeltas,
                     360 * heartbeatNanos);
         }
 

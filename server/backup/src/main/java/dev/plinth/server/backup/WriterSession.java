@@ -1,11 +1,11 @@
 package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.BackupHistory;
 import dev.plinth.server.backup.archive.BadObjectException;
 import dev.plinth.server.backup.archive.Copy;
-import dev.plinth.server.backup.archive.History;
-import dev.plinth.server.backup.archive.Label;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.SegmentLabel;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The time during which this member writes to one segment. {@link Uploader} begins and ends it, and
- * the upkeep works for it on another thread.
+ * the maintenance works for it on another thread.
  */
-final class Shift {
+final class WriterSession {
     /**
      * What a check of the target has found.
      *
@@ -37,7 +37,7 @@ final class Shift {
     }
 
     final String segment;
-    final Label label;
+    final SegmentLabel label;
     private final long term;
 
     /** Where the earlier leaders have stopped. */
@@ -46,15 +46,15 @@ final class Shift {
     /** All changes up to here were uploaded. */
     volatile Journal.Place uploaded;
 
-    final AtomicLong pieces = new AtomicLong();
+    final AtomicLong deltas = new AtomicLong();
 
     /** Null before the first check. */
     volatile @Nullable Proof proof;
 
-    /** Whether the target no longer has the segment. The shift ends then. */
+    /** Whether the target no longer has the segment. The session ends then. */
     volatile boolean isLost;
 
-    Shift(String segment, Label label, Journal.Place first, long term) {
+    WriterSession(String segment, SegmentLabel label, Journal.Place first, long term) {
         this.term = term;
         this.segment = segment;
         this.label = label;
@@ -63,11 +63,11 @@ final class Shift {
     }
 
     /** Whether the member has led all the time since it looked at the target. */
-    boolean isLedBy(Leadership member) {
+    boolean isLedBy(BackupLeadership member) {
         return member.leads() && member.term() == term;
     }
 
-    /** Fails, and ends the shift, unless the target still is the one with this segment. */
+    /** Fails, and ends the session, unless the target still is the one with this segment. */
     void requireLabel(Archive archive) throws IOException {
         try {
             requireLabel(archive.label(segment));
@@ -78,7 +78,7 @@ final class Shift {
     }
 
     /** The same, for a label that was just read. */
-    void requireLabel(@Nullable Label found) throws IOException {
+    void requireLabel(@Nullable SegmentLabel found) throws IOException {
         if (!label.equals(found)) {
             isLost = true;
             throw new IOException(absence());
@@ -86,26 +86,28 @@ final class Shift {
     }
 
     String absence() {
-        return "the target no longer has " + Label.name(segment) + "; is its volume mounted?";
+        return "the target no longer has "
+                + SegmentLabel.name(segment)
+                + "; is its volume mounted?";
     }
 
     /**
      * Whether a copy that starts at a moment, and all changes since, were written with this
      * member's key.
      */
-    boolean hasOwnKeySince(History history, Moment start) throws IOException {
+    boolean hasOwnKeySince(BackupHistory history, Moment start) throws IOException {
         if (label.key().isEmpty()) {
             return true;
         }
-        List<History.Stretch> stretches = history.since(start.index() - 1);
-        for (History.Stretch stretch : stretches) {
-            Label other = stretch.segment().label();
+        List<BackupHistory.Stretch> stretches = history.since(start.index() - 1);
+        for (BackupHistory.Stretch stretch : stretches) {
+            SegmentLabel other = stretch.segment().label();
             if (other == null || !other.key().equals(label.key())) {
                 return false;
             }
         }
         // A label may have been added to a segment of release 0.3, whose keys nobody knows.
-        Label oldest = stretches.getFirst().segment().label();
+        SegmentLabel oldest = stretches.getFirst().segment().label();
         return oldest != null && oldest.own().index() <= start.index();
     }
 }

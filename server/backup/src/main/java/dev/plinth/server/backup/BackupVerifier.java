@@ -1,13 +1,13 @@
 package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.BackupHistory;
 import dev.plinth.server.backup.archive.BadObjectException;
-import dev.plinth.server.backup.archive.Catalog;
 import dev.plinth.server.backup.archive.Copy;
-import dev.plinth.server.backup.archive.History;
+import dev.plinth.server.backup.archive.Delta;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.backup.archive.Piece;
 import dev.plinth.server.backup.archive.Segment;
+import dev.plinth.server.backup.archive.SegmentListing;
 import dev.plinth.server.backup.archive.WrongKeyException;
 import java.io.IOException;
 import java.util.HashSet;
@@ -18,16 +18,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * Keeps proving that the newest state can be restored with this member's key. It lists what a
  * restore would read: the newest copy and the changes since, however long the retention is. Each
- * time, it also reads one more part and piece. It uploads lost changes again if the journal still
- * has them, and otherwise asks for a new copy. One thread, and one shift.
+ * time, it also reads one more part and delta. It uploads lost changes again if the journal still
+ * has them, and otherwise asks for a new copy. One thread, and one session.
  */
-final class Auditor {
+final class BackupVerifier {
     /** Each restart adds a segment, and each segment a few requests to a check. */
     private static final int SEGMENTS_MAX = 16;
 
-    private final Shift shift;
+    private final WriterSession session;
     private final Archive archive;
-    private final PieceWriter writer;
+    private final DeltaWriter writer;
     private final BackupContext context;
 
     /** Objects that are listed, but damaged or encrypted with another key. */
@@ -37,20 +37,21 @@ final class Auditor {
     private long checkedNanos;
     private long checkedIndex;
 
-    /** Whether the last piece of the earlier leaders has been read. */
+    /** Whether the last delta of the earlier leaders has been read. */
     private boolean isHandoverRead;
 
     private @Nullable Copy sampledCopy;
     private int sampledParts;
     private long sampledIndex;
-    private @Nullable Piece nextSample;
-    private @Nullable Piece handover;
+    private @Nullable Delta nextSample;
+    private @Nullable Delta handover;
 
     /** The end of the changes at the last repair, until a check finds none missing. */
     private @Nullable Moment repairedFrom;
 
-    Auditor(Shift shift, Archive archive, PieceWriter writer, BackupContext context) {
-        this.shift = shift;
+    BackupVerifier(
+            WriterSession session, Archive archive, DeltaWriter writer, BackupContext context) {
+        this.session = session;
         this.archive = archive;
         this.writer = writer;
         this.context = context;
@@ -63,17 +64,17 @@ final class Auditor {
 
     /** The time until the next regular check. */
     long pauseNanos() {
-        Schedule.Pace pace = context.pace();
-        Shift.Proof proof = shift.proof;
+        BackupSchedule.Pace pace = context.pace();
+        WriterSession.Proof proof = session.proof;
         boolean quiesces =
-                pace.quiesces() && proof != null && proof.reaches(shift.uploaded.moment());
+                pace.quiesces() && proof != null && proof.reaches(session.uploaded.moment());
         return context.nanosLeft(
                 quiesces ? pace.quiescentNanos() : pace.checkNanos(), checkedNanos);
     }
 
     /** Does one step, if one is due. Returns whether it did. */
     boolean doWork() throws IOException {
-        Journal.Place uploaded = shift.uploaded;
+        Journal.Place uploaded = session.uploaded;
         long wanted = context.progress().wantedCheck.get();
         isDue |=
                 pauseNanos() <= 0 || (checkedIndex < wanted && wanted <= uploaded.moment().index());
@@ -89,11 +90,11 @@ final class Auditor {
 
     /** Returns false if it has learned or changed something that needs another check. */
     private boolean check(Journal.Place uploaded) throws IOException {
-        Catalog catalog = new Catalog(archive);
-        Segment own = catalog.segment(shift.segment);
-        shift.requireLabel(own.label());
-        History history = catalog.history(own);
-        Shift.Proof proof = prove(history, uploaded.moment());
+        SegmentListing catalog = new SegmentListing(archive);
+        Segment own = catalog.segment(session.segment);
+        session.requireLabel(own.label());
+        BackupHistory history = catalog.history(own);
+        WriterSession.Proof proof = prove(history, uploaded.moment());
         Copy copy = proof.copy();
         if (copy != null && !isHandoverRead && handover != null && !isReadable(handover.name())) {
             return false;
@@ -110,10 +111,10 @@ final class Auditor {
         return !repair(proof.reached(), uploaded);
     }
 
-    private Shift.Proof prove(History history, Moment uploaded) throws IOException {
+    private WriterSession.Proof prove(BackupHistory history, Moment uploaded) throws IOException {
         boolean isNewest = true;
         for (Copy copy : history.latestCopies().reversed()) {
-            if (shift.hasOwnKeySince(history, copy.start())
+            if (session.hasOwnKeySince(history, copy.start())
                     && copy.partNames().stream().noneMatch(unreadable::contains)
                     && archive.hasAllParts(copy)) {
                 handover = null;
@@ -125,31 +126,31 @@ final class Auditor {
                             !isNewest
                                     || (!isWhole && repairable(reached) == null)
                                     || history.since(copy.start().index()).size() > SEGMENTS_MAX;
-                    return new Shift.Proof(copy, reached, isWhole, wantsCopy, checkedNanos);
+                    return new WriterSession.Proof(copy, reached, isWhole, wantsCopy, checkedNanos);
                 }
             }
             isNewest = false;
         }
-        return new Shift.Proof(null, null, false, true, checkedNanos);
+        return new WriterSession.Proof(null, null, false, true, checkedNanos);
     }
 
-    /** Notes a piece that a restore would read. Returns false if it is of no use. */
-    private boolean use(Piece piece) {
-        if (!unreadable.isEmpty() && unreadable.contains(piece.name())) {
+    /** Notes a delta that a restore would read. Returns false if it is of no use. */
+    private boolean use(Delta delta) {
+        if (!unreadable.isEmpty() && unreadable.contains(delta.name())) {
             return false;
         }
-        if (piece.after().index() < shift.first.moment().index()) {
-            handover = piece;
+        if (delta.after().index() < session.first.moment().index()) {
+            handover = delta;
         }
-        if (nextSample == null && piece.last().index() > sampledIndex) {
-            nextSample = piece;
+        if (nextSample == null && delta.last().index() > sampledIndex) {
+            nextSample = delta;
         }
         return true;
     }
 
-    private void publish(Shift.Proof proof) {
-        Shift.Proof before = shift.proof;
-        shift.proof = proof;
+    private void publish(WriterSession.Proof proof) {
+        WriterSession.Proof before = session.proof;
+        session.proof = proof;
         boolean wasIntact = before == null ? proof.copy() != null : before.isWhole();
         Copy copy = proof.copy();
         Copy earlier = before == null ? null : before.copy();
@@ -161,7 +162,7 @@ final class Auditor {
                     .warn(
                             "objects of the backup are missing or unreadable; replacing them",
                             "history",
-                            shift.label.history(),
+                            session.label.history(),
                             "restorable-revision",
                             proof.reached() == null ? 0 : proof.reached().revision());
         }
@@ -182,16 +183,16 @@ final class Auditor {
             repairedFrom = null;
             throw new IOException("the target has lost the changes after " + reached + " again");
         }
-        PieceWriter.Written written =
-                writer.write(shift.segment, from, uploaded.position() - from.position());
+        DeltaWriter.Written written =
+                writer.write(session.segment, from, uploaded.position() - from.position());
         if (written != null) {
-            unreadable.remove(written.piece().name());
+            unreadable.remove(written.delta().name());
             repairedFrom = reached;
         }
         return true;
     }
 
-    /** Reads the next part and piece that were not read yet. Returns whether they are intact. */
+    /** Reads the next part and delta that were not read yet. Returns whether they are intact. */
     private boolean sample(Copy copy) throws IOException {
         if (!copy.equals(sampledCopy)) {
             sampledCopy = copy;
@@ -203,10 +204,10 @@ final class Auditor {
             isIntact = isReadable(parts.get(sampledParts));
             sampledParts++;
         }
-        Piece piece = nextSample;
-        if (piece != null) {
-            isIntact &= isReadable(piece.name());
-            sampledIndex = piece.last().index();
+        Delta delta = nextSample;
+        if (delta != null) {
+            isIntact &= isReadable(delta.name());
+            sampledIndex = delta.last().index();
         }
         return isIntact;
     }
@@ -217,7 +218,7 @@ final class Auditor {
             return true;
         } catch (BadObjectException | WrongKeyException e) {
             // If the volume has just gone, the object is not to blame.
-            shift.requireLabel(archive);
+            session.requireLabel(archive);
             context.log().warn("cannot read an object of the backup", "error", e.getMessage());
             unreadable.add(name);
             return false;

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * A segment and those that it continues: the copies and changes of one log. It reads older segments
  * only if a question reaches back to them. One thread.
  */
-public final class History {
+public final class BackupHistory {
     /**
      * What a history uses of a segment.
      *
@@ -30,14 +30,14 @@ public final class History {
     }
 
     /**
-     * A piece within a history.
+     * A delta within a history.
      *
-     * @param last the piece's last entry that belongs to the history
+     * @param last the delta's last entry that belongs to the history
      */
-    public record Link(Piece piece, Moment last) {
-        /** Whether the piece has the changes right after a moment. */
+    public record Link(Delta delta, Moment last) {
+        /** Whether the delta has the changes right after a moment. */
         public boolean continues(Moment at) {
-            Moment after = piece.after();
+            Moment after = delta.after();
             return last.index() > at.index()
                     && (after.index() < at.index() || after.isSameEntry(at));
         }
@@ -47,7 +47,7 @@ public final class History {
     public final class Links {
         private final Iterator<Stretch> stretches;
         private final long afterIndex;
-        private Archive.Pieces pieces = () -> null;
+        private Archive.Deltas deltas = () -> null;
         private @Nullable Moment limit;
 
         private Links(long afterIndex) throws IOException {
@@ -58,28 +58,28 @@ public final class History {
         /** Null after the last one. */
         public @Nullable Link next() throws IOException {
             while (true) {
-                Piece piece = pieces.next();
-                if (piece == null) {
+                Delta delta = deltas.next();
+                if (delta == null) {
                     if (!stretches.hasNext()) {
                         return null;
                     }
                     Stretch stretch = stretches.next();
                     limit = stretch.limit();
-                    pieces = archive.pieces(stretch.segment().name(), afterIndex + 1);
-                } else if (limit == null || piece.last().index() <= limit.index()) {
-                    return new Link(piece, piece.last());
-                } else if (piece.after().index() < limit.index()) {
-                    return new Link(piece, limit);
+                    deltas = archive.deltas(stretch.segment().name(), afterIndex + 1);
+                } else if (limit == null || delta.last().index() <= limit.index()) {
+                    return new Link(delta, delta.last());
+                } else if (delta.after().index() < limit.index()) {
+                    return new Link(delta, limit);
                 }
             }
         }
     }
 
-    private final Catalog catalog;
+    private final SegmentListing catalog;
     private final Archive archive;
     private final Segment last;
 
-    History(Catalog catalog, Archive archive, Segment last) {
+    BackupHistory(SegmentListing catalog, Archive archive, Segment last) {
         this.catalog = catalog;
         this.archive = archive;
         this.last = last;
@@ -91,7 +91,7 @@ public final class History {
 
     /** The name that stays while segments come and go. A copied cluster shares it. */
     public String name() {
-        Label label = last.label();
+        SegmentLabel label = last.label();
         return label == null ? last.name() : label.history();
     }
 
@@ -112,13 +112,13 @@ public final class History {
     }
 
     private static long startIndex(Stretch stretch) {
-        Label label = stretch.segment().label();
+        SegmentLabel label = stretch.segment().label();
         return label == null ? 0 : label.start().index();
     }
 
     /** Puts the stretch before the first one in front. Returns false if there is none. */
     private boolean addParent(List<Stretch> found) throws IOException {
-        Label label = found.getFirst().segment().label();
+        SegmentLabel label = found.getFirst().segment().label();
         String parent = label == null ? null : label.parent();
         if (label == null
                 || parent == null
@@ -145,43 +145,43 @@ public final class History {
         return found.getFirst().copies();
     }
 
-    /** The pieces with changes after an index. */
+    /** The deltas with changes after an index. */
     public Links links(long afterIndex) throws IOException {
         return new Links(afterIndex);
     }
 
     /**
-     * The last moment that the pieces lead to without a gap, going by their names.
+     * The last moment that the deltas lead to without a gap, going by their names.
      *
-     * @param isUsable is asked about each piece that would lead further
+     * @param isUsable is asked about each delta that would lead further
      */
-    public Moment follow(Moment from, Predicate<Piece> isUsable) throws IOException {
+    public Moment follow(Moment from, Predicate<Delta> isUsable) throws IOException {
         Moment at = from;
         Links links = links(from.index());
         for (Link link = links.next(); link != null; link = links.next()) {
-            if (link.continues(at) && isUsable.test(link.piece())) {
+            if (link.continues(at) && isUsable.test(link.delta())) {
                 at = link.last();
             }
         }
         return at;
     }
 
-    /** Whether an entry is provably in this history. That may need a piece, and so its key. */
+    /** Whether an entry is provably in this history. That may need a delta, and so its key. */
     public boolean contains(Moment wanted) throws IOException {
         if (wanted.index() > last.endIndex()) {
             return false;
         }
         Links links = links(wanted.index() - 1);
         Link link = links.next();
-        if (link == null || link.piece().after().index() > wanted.index()) {
+        if (link == null || link.delta().after().index() > wanted.index()) {
             return false;
         }
-        if (link.last().isSameEntry(wanted) || link.piece().after().isSameEntry(wanted)) {
+        if (link.last().isSameEntry(wanted) || link.delta().after().isSameEntry(wanted)) {
             return true;
         }
-        String name = link.piece().name();
+        String name = link.delta().name();
         try {
-            return Records.entries(name, archive.read(name)).stream()
+            return RecordFormat.entries(name, archive.read(name)).stream()
                     .anyMatch(entry -> entry.moment().isSameEntry(wanted));
         } catch (BadObjectException | WrongKeyException _) {
             return false;

@@ -9,13 +9,13 @@ import java.time.Instant;
  * @param revision {@link #ANY} for no limit
  * @param millis {@link #ANY} for no limit
  */
-public record Goal(long revision, long millis) {
+public record RestoreGoal(long revision, long millis) {
     /** In place of a limit. */
     public static final long ANY = Long.MAX_VALUE;
 
     static final long SKEW_MILLIS = Moment.SKEW_MILLIS;
 
-    public static final Goal NEWEST = new Goal(ANY, ANY);
+    public static final RestoreGoal NEWEST = new RestoreGoal(ANY, ANY);
 
     /** Whether a moment is not after the goal. */
     boolean includes(Moment moment) {

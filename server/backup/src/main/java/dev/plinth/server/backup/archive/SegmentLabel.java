@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param seen the newest other segments, each with the index at which it ended then. One that has
  *     grown since is not the past of this one
  */
-public record Label(
+public record SegmentLabel(
         String history,
         String cluster,
         long number,
@@ -29,7 +29,7 @@ public record Label(
         Moment own,
         Map<String, Long> seen) {
     /** Checks the fields, because they may come from a file. */
-    public Label {
+    public SegmentLabel {
         Ids.requireSegment(history);
         if (!cluster.matches("[0-9a-f]{1,16}") || !key.matches("([0-9a-f]{8})?")) {
             throw new IllegalArgumentException("expected IDs in hexadecimal");

@@ -7,7 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
 /** What a backup needs to know about its member. Any thread. */
-public interface Leadership {
+public interface BackupLeadership {
     /** Whether this member believes that it leads. */
     boolean leads();
 

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * those of the other keyspaces. While there is nothing to do, it has no task and at most one alarm.
  * Any thread.
  */
-final class BackupLane {
+final class BackupStepRunner {
     /** Runs a short task later. */
     interface Alarms {
         Future<?> after(long nanos, Runnable task);
@@ -30,9 +30,10 @@ final class BackupLane {
     private boolean isClosed;
 
     /**
-     * @param step returns the time until the next one, or {@link Progress#NEVER}. It must not throw
+     * @param step returns the time until the next one, or {@link BackupProgress#NEVER}. It must not
+     *     throw
      */
-    BackupLane(Executor threads, Alarms alarms, LongSupplier step) {
+    BackupStepRunner(Executor threads, Alarms alarms, LongSupplier step) {
         this.threads = threads;
         this.alarms = alarms;
         this.step = step;
@@ -62,7 +63,7 @@ final class BackupLane {
             isRunning = true;
             isWoken = false;
         }
-        long pauseNanos = Progress.NEVER;
+        long pauseNanos = BackupProgress.NEVER;
         try {
             pauseNanos = step.getAsLong();
         } finally {
@@ -77,7 +78,7 @@ final class BackupLane {
             ended.complete(null);
         } else if (isWoken || pauseNanos <= 0) {
             wake();
-        } else if (pauseNanos != Progress.NEVER) {
+        } else if (pauseNanos != BackupProgress.NEVER) {
             alarm = alarms.after(pauseNanos, this::wake);
         }
     }

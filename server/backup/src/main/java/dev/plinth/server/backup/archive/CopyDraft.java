@@ -10,11 +10,11 @@ import java.util.Objects;
  * @param start the moment before the first part was read
  * @param earlier the parts from before the interruptions so far, in the order of their writing
  */
-public record Draft(String segment, String id, Moment start, List<Copy.Run> earlier) {
+public record CopyDraft(String segment, String id, Moment start, List<Copy.Run> earlier) {
     static final String FOLDER = "/drafts";
 
     /** Checks the fields, because they may come from a file. */
-    public Draft {
+    public CopyDraft {
         Ids.requireSegment(segment);
         Ids.requireId(id);
         Objects.requireNonNull(start);

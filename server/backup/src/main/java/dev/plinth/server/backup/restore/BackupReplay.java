@@ -1,13 +1,13 @@
 package dev.plinth.server.backup.restore;
 
 import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.BackupHistory;
+import dev.plinth.server.backup.archive.BackupHistory.Link;
 import dev.plinth.server.backup.archive.BadObjectException;
 import dev.plinth.server.backup.archive.Copy;
-import dev.plinth.server.backup.archive.History;
-import dev.plinth.server.backup.archive.History.Link;
-import dev.plinth.server.backup.archive.Label;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.backup.archive.Records;
+import dev.plinth.server.backup.archive.RecordFormat;
+import dev.plinth.server.backup.archive.SegmentLabel;
 import dev.plinth.server.backup.archive.WrongKeyException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
  * Passes on the rows that make up the state at a goal: those of the newest copy before it, and then
  * the changes. If that copy is damaged, an older one and more changes lead to the same state.
  */
-public final class Replay {
+public final class BackupReplay {
     /** Receives the rows. */
-    public interface Receiver extends Records.Rows {
+    public interface Receiver extends RecordFormat.Rows {
         /** Forgets all rows, because another copy follows. */
         void reset() throws IOException;
 
@@ -45,8 +45,8 @@ public final class Replay {
     }
 
     private final Archive archive;
-    private final History history;
-    private final Goal goal;
+    private final BackupHistory history;
+    private final RestoreGoal goal;
     private final Receiver receiver;
     private final Observer observer;
 
@@ -56,8 +56,12 @@ public final class Replay {
     private @Nullable Moment beyondGoal;
     private @Nullable String problem;
 
-    public Replay(
-            Archive archive, History history, Goal goal, Receiver receiver, Observer observer) {
+    public BackupReplay(
+            Archive archive,
+            BackupHistory history,
+            RestoreGoal goal,
+            Receiver receiver,
+            Observer observer) {
         this.archive = archive;
         this.history = history;
         this.goal = goal;
@@ -72,7 +76,7 @@ public final class Replay {
      */
     public Moment run() throws IOException {
         List<Copy> copies = history.copies();
-        if (goal.millis() != Goal.ANY && !copies.isEmpty()) {
+        if (goal.millis() != RestoreGoal.ANY && !copies.isEmpty()) {
             requireOneSuchTime(copies.getFirst().start());
         }
         long endIndex = history.last().endIndex();
@@ -109,13 +113,13 @@ public final class Replay {
             observer.warn(e.getMessage() + "; looking for an older copy");
             return null;
         }
-        Moment at = readPieces(links, copy.start(), copy.ready());
-        // A member may have merged pieces since they were listed.
+        Moment at = readDeltas(links, copy.start(), copy.ready());
+        // A member may have merged deltas since they were listed.
         for (Moment before = null; problem != null && !at.equals(before); ) {
             before = at;
             links = links(at, copy.ready());
             total += links.size();
-            at = readPieces(links, at, copy.ready());
+            at = readDeltas(links, at, copy.ready());
         }
         if (at.index() < copy.ready().index()) {
             observer.warn(problem(at) + "; looking for an older copy");
@@ -124,15 +128,15 @@ public final class Replay {
         return at;
     }
 
-    /** The pieces after a moment that begin before the goal. */
+    /** The deltas after a moment that begin before the goal. */
     private List<Link> links(Moment from, Moment ready) throws IOException {
         List<Link> needed = new ArrayList<>();
-        History.Links links = history.links(from.index());
+        BackupHistory.Links links = history.links(from.index());
         boolean wasNeeded = true;
         for (Link link = links.next(); link != null; link = links.next()) {
-            Moment after = link.piece().after();
+            Moment after = link.delta().after();
             boolean isNeeded = after.index() <= ready.index() || goal.includes(after);
-            // Members give an entry different times, so the piece after it may seem too late.
+            // Members give an entry different times, so the delta after it may seem too late.
             if (isNeeded || wasNeeded) {
                 needed.add(link);
             }
@@ -150,25 +154,25 @@ public final class Replay {
         List<String> names = copy.partNames();
         ReadAhead parts = new ReadAhead(archive, names);
         for (String name : names) {
-            Records.rows(name, ByteBuffer.wrap(parts.next()), receiver);
+            RecordFormat.rows(name, ByteBuffer.wrap(parts.next()), receiver);
             receiver.pause(false);
             observer.progress(++done, total);
         }
     }
 
-    private Moment readPieces(List<Link> links, Moment from, Moment ready) throws IOException {
+    private Moment readDeltas(List<Link> links, Moment from, Moment ready) throws IOException {
         Moment at = from;
         ReadAhead contents =
-                new ReadAhead(archive, links.stream().map(link -> link.piece().name()).toList());
+                new ReadAhead(archive, links.stream().map(link -> link.delta().name()).toList());
         for (int i = 0; i < links.size() && beyondGoal == null; i++) {
             Link link = links.get(i);
-            // After a missing piece, a longer one may still cover it.
+            // After a missing delta, a longer one may still cover it.
             boolean isNext =
-                    link.piece().after().index() <= at.index() && link.last().index() > at.index();
+                    link.delta().after().index() <= at.index() && link.last().index() > at.index();
             try {
                 byte[] content = contents.next();
                 if (isNext) {
-                    at = apply(link, Records.entries(link.piece().name(), content), at, ready);
+                    at = apply(link, RecordFormat.entries(link.delta().name(), content), at, ready);
                     problem = null;
                     receiver.pause(at.index() >= ready.index());
                 }
@@ -182,15 +186,15 @@ public final class Replay {
         return at;
     }
 
-    private Moment apply(Link link, List<Records.Entry> entries, Moment from, Moment ready)
+    private Moment apply(Link link, List<RecordFormat.Entry> entries, Moment from, Moment ready)
             throws IOException {
-        String name = link.piece().name();
-        if (!link.piece().after().isSameEntry(from)
+        String name = link.delta().name();
+        if (!link.delta().after().isSameEntry(from)
                 && entries.stream().noneMatch(entry -> entry.moment().isSameEntry(from))) {
             throw new BadObjectException(name, "is from another cluster");
         }
         Moment at = from;
-        for (Records.Entry entry : entries) {
+        for (RecordFormat.Entry entry : entries) {
             Moment moment = entry.moment();
             if (moment.index() <= at.index() || moment.index() > link.last().index()) {
                 continue;
@@ -200,7 +204,7 @@ public final class Replay {
             } else if (moment.index() > ready.index() && !goal.includes(moment)) {
                 beyondGoal = moment;
             } else {
-                Records.rows(name, entry.rows(), receiver);
+                RecordFormat.rows(name, entry.rows(), receiver);
                 at = moment;
             }
         }
@@ -210,7 +214,7 @@ public final class Replay {
     /** A clock that was set back has shown the time of the goal twice. */
     private void requireOneSuchTime(Moment first) throws IOException {
         Moment beyond = goal.includes(first) ? null : first;
-        History.Links links = history.links(first.index());
+        BackupHistory.Links links = history.links(first.index());
         for (Link link = links.next(); link != null; link = links.next()) {
             if (beyond != null) {
                 requireNoReturn(beyond, link.last());
@@ -221,9 +225,9 @@ public final class Replay {
     }
 
     private void requireNoReturn(Moment beyond, Moment later) throws IOException {
-        if (goal.millis() != Goal.ANY
+        if (goal.millis() != RestoreGoal.ANY
                 && later.index() > beyond.index()
-                && later.millis() < goal.millis() - Goal.SKEW_MILLIS) {
+                && later.millis() < goal.millis() - RestoreGoal.SKEW_MILLIS) {
             throw new IOException(
                     "%s is ambiguous, because the clock went back: %s was followed by %s. Use --to-revision"
                             .formatted(goal, beyond, later));
@@ -232,11 +236,11 @@ public final class Replay {
 
     /** What a member applies again after a crash gets the time of the restart. */
     private void warnOfLateTimes(Moment reached) throws IOException {
-        if (goal.millis() == Goal.ANY || beyondGoal == null) {
+        if (goal.millis() == RestoreGoal.ANY || beyondGoal == null) {
             return;
         }
-        for (History.Stretch stretch : history.since(reached.index())) {
-            Label label = stretch.segment().label();
+        for (BackupHistory.Stretch stretch : history.since(reached.index())) {
+            SegmentLabel label = stretch.segment().label();
             if (label != null
                     && label.parent() != null
                     && label.start().index() <= reached.index()

@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 
 /** Repeats a failed step after growing pauses, and logs that without flooding. One thread. */
-final class Retries {
+final class RetryBackoff {
     private static final long FIRST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long LOG_NANOS = TimeUnit.MINUTES.toNanos(1);
 
@@ -30,7 +30,7 @@ final class Retries {
     /**
      * @param work what the steps are for, as in "cannot upload changes"
      */
-    Retries(String work, long pauseNanosMax, BackupContext context) {
+    RetryBackoff(String work, long pauseNanosMax, BackupContext context) {
         this.work = work;
         this.pauseNanosMax = pauseNanosMax;
         this.context = context;
@@ -67,9 +67,11 @@ final class Retries {
         pauseNanos = Math.min(Math.max(2 * pauseNanos, FIRST_PAUSE_NANOS), pauseNanosMax);
     }
 
-    /** The time until the next attempt; {@link Progress#NEVER} unless the last one has failed. */
+    /**
+     * The time until the next attempt; {@link BackupProgress#NEVER} unless the last one has failed.
+     */
     long nanosLeft() {
-        return pauseNanos == 0 ? Progress.NEVER : context.nanosLeft(pauseNanos, failedNanos);
+        return pauseNanos == 0 ? BackupProgress.NEVER : context.nanosLeft(pauseNanos, failedNanos);
     }
 
     /** Ends a pause, because the work that failed is no longer this member's. */

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * How far a member's backup is, and how far it is asked to get. What it reports is computed for
  * each question, so that it also gets worse while a call to the target hangs. Any thread.
  */
-final class Progress {
+final class BackupProgress {
     /** In place of a time. */
     static final long NEVER = Long.MAX_VALUE;
 
@@ -39,7 +39,7 @@ final class Progress {
     final Map<String, String> problems = new ConcurrentSkipListMap<>();
 
     /** Null unless this member writes a segment. */
-    volatile @Nullable Shift shift;
+    volatile @Nullable WriterSession session;
 
     /** Since when the oldest change waits for its upload. */
     volatile long waitingSinceNanos = NEVER;
@@ -50,12 +50,12 @@ final class Progress {
     /** The parts of the copy in progress; -1 if there is none. */
     volatile int copiedParts = -1;
 
-    private final Leadership member;
+    private final BackupLeadership member;
     private final Clock clock;
     private final long validNanos;
     private final long quiescentNanos;
 
-    Progress(Leadership member, Clock clock, Schedule.Pace pace) {
+    BackupProgress(BackupLeadership member, Clock clock, BackupSchedule.Pace pace) {
         this.member = member;
         this.clock = clock;
         this.quiescentNanos = pace.quiescentNanos();
@@ -63,30 +63,30 @@ final class Progress {
     }
 
     /** What the last check has found; null if this member vouches for nothing. */
-    Shift.@Nullable Proof proof() {
-        return proof(shift);
+    WriterSession.@Nullable Proof proof() {
+        return proof(session);
     }
 
-    private Shift.@Nullable Proof proof(@Nullable Shift current) {
+    private WriterSession.@Nullable Proof proof(@Nullable WriterSession current) {
         return current == null || current.isLost || !current.isLedBy(member) ? null : current.proof;
     }
 
     /** Whether whatever is uploaded can be restored. */
     boolean isWhole() {
-        Shift current = shift;
-        Shift.Proof proof = proof(current);
+        WriterSession current = session;
+        WriterSession.Proof proof = proof(current);
         return current != null && proof != null && extendsToUploads(current, proof);
     }
 
-    private boolean extendsToUploads(Shift current, Shift.Proof proof) {
+    private boolean extendsToUploads(WriterSession current, WriterSession.Proof proof) {
         long nanos = validNanos + (proof.reaches(current.uploaded.moment()) ? quiescentNanos : 0);
         return proof.isWhole() && clock.monotonicNanos() - proof.nanos() < nanos;
     }
 
     /** The newest moment that can be restored with this member's key; null if it knows none. */
     @Nullable Moment restorable() {
-        Shift current = shift;
-        Shift.Proof proof = proof(current);
+        WriterSession current = session;
+        WriterSession.Proof proof = proof(current);
         if (current == null || proof == null) {
             return null;
         }
