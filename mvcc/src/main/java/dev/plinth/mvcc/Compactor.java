@@ -214,7 +214,7 @@ public final class Compactor {
     }
 
     /** Call this when the store has a new state. */
-    synchronized void use(Restored restored) {
+    synchronized void use(RestoredState restored) {
         saved = restored.saved();
         restored.published().backend().indexSupport().onGrowth(() -> wakeUp.run());
         wakeUp.run();
@@ -331,7 +331,7 @@ public final class Compactor {
 
     /** Processes a few leaves. Returns whether another thread had to wait for that. */
     private boolean compactIndex(Job job) {
-        Published now = store.published();
+        PublishedState now = store.published();
         boolean isInTheWay;
         now.backend().beginMaintenance();
         try {
@@ -362,7 +362,7 @@ public final class Compactor {
         // Until this is unpinned, the memory of the published state is not reused.
         int ticket = backend.epochs().pin();
         try {
-            Published pinned = store.published();
+            PublishedState pinned = store.published();
             job.keepsAnything = pinned.index().newReader().knowsUpTo(pinned.root(), job.revision);
         } finally {
             backend.epochs().unpin(ticket);
@@ -418,7 +418,7 @@ public final class Compactor {
     }
 
     /** Returns whether no entries of the compaction are left after this batch. */
-    private boolean scanBatch(Job job, WriteTransaction write, Published pinned) {
+    private boolean scanBatch(Job job, WriteTransaction write, PublishedState pinned) {
         Bucket bucket = Objects.requireNonNull(write.bucket(SchemaBucket.KEY.nameBytes()));
         IndexReader index = pinned.index().newReader();
         Cursor cursor = job.scan.cursor(bucket);

@@ -20,7 +20,7 @@ public final class HeldRevision implements AutoCloseable {
      * The state to read from, if a leader's snapshot has replaced it with one that lacks this
      * revision.
      */
-    private @Nullable Published replaced;
+    private @Nullable PublishedState replaced;
 
     /** Keeps the memory and pages of {@link #replaced} from being reused. */
     private int replacedTicket;
@@ -48,12 +48,12 @@ public final class HeldRevision implements AutoCloseable {
         if (isOver) {
             throw Reason.COMPACTED.exception();
         }
-        Published old = replaced;
+        PublishedState old = replaced;
         return old == null ? store.read(revision) : store.readReplaced(old, revision);
     }
 
     /** The store is about to switch to another state, which lacks this revision. */
-    synchronized void keep(Published old) {
+    synchronized void keep(PublishedState old) {
         if (!isOver && replaced == null) {
             replaced = old;
             replacedTicket = old.backend().epochs().pin();
@@ -65,7 +65,7 @@ public final class HeldRevision implements AutoCloseable {
     }
 
     synchronized void end() {
-        Published old = replaced;
+        PublishedState old = replaced;
         if (!isOver && old != null) {
             old.backend().epochs().unpin(replacedTicket);
         }

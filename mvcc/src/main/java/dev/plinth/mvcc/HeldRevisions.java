@@ -101,7 +101,7 @@ final class HeldRevisions {
     }
 
     /** The store is about to switch to a state in which history below a revision is incomplete. */
-    synchronized void replace(Published old, long newDeletedBelow) {
+    synchronized void replace(PublishedState old, long newDeletedBelow) {
         for (HeldRevision one : held.keySet()) {
             if (one.revision() < newDeletedBelow) {
                 one.keep(old);

@@ -4,8 +4,8 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.Generation;
 import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
-import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.mvcc.buffer.RevisionSegment;
+import dev.plinth.mvcc.buffer.TxnChanges;
 import dev.plinth.mvcc.codec.EventEncoder;
 import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.mvcc.error.MvccException;
@@ -50,13 +50,13 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     private final WriteView writeView;
 
     /** The states before each {@link #restore} whose indexes may still have readers. */
-    private final List<Published> replaced = new ArrayList<>();
+    private final List<PublishedState> replaced = new ArrayList<>();
 
-    private volatile Published published;
+    private volatile PublishedState published;
     private volatile long compactRevision;
     private volatile boolean isClosed;
 
-    private KeyValueStore(Restored restored, Lessor lessor, StoreOptions options) {
+    private KeyValueStore(RestoredState restored, Lessor lessor, StoreOptions options) {
         this.options = options;
         this.lessor = lessor;
         this.published = restored.published();
@@ -82,7 +82,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
      * @throws StoreCorruptedException if the database contains something that etcd never writes
      */
     public static KeyValueStore open(Backend backend, Lessor lessor, StoreOptions options) {
-        Restored restored = Restored.from(backend, lessor, options);
+        RestoredState restored = RestoredState.from(backend, lessor, options);
         KeyValueStore store = new KeyValueStore(restored, lessor, options);
         store.compactor.use(restored);
         store.countNamespaces();
@@ -90,7 +90,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         return store;
     }
 
-    private void resumeCompaction(Restored restored) {
+    private void resumeCompaction(RestoredState restored) {
         if (restored.compactRevision() > restored.finishedCompactRevision()) {
             compactor.schedule(
                     restored.compactRevision(), restored.finishedCompactRevision(), false);
@@ -137,7 +137,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
                 backend.epochs().unpin(ticket);
                 throw new DatabaseException.NotOpen();
             }
-            Published seen = published;
+            PublishedState seen = published;
             if (!isSame(seen.backend(), backend)) {
                 // A snapshot has replaced the backend between the two loads.
                 backend.epochs().unpin(ticket);
@@ -164,11 +164,11 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
      * Opens a view of a state that {@link #restore} has replaced. Something else must keep that
      * state open.
      */
-    ReadView readReplaced(Published old, long heldRevision) {
+    ReadView readReplaced(PublishedState old, long heldRevision) {
         return view(old, old.backend().epochs().pin(), heldRevision);
     }
 
-    private ReadView view(Published seen, int ticket, long heldRevision) {
+    private ReadView view(PublishedState seen, int ticket, long heldRevision) {
         Backend backend = seen.backend();
         RevisionSegment[] segments = backend.revisions().segments();
         Generation generation = backend.generation();
@@ -202,9 +202,9 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     }
 
     /** Publishes the result of a write transaction. */
-    void publish(long revision, Changes changes) {
-        Published old = published;
-        publish(new Published(old.backend(), old.index(), old.index().publish(), revision));
+    void publish(long revision, TxnChanges changes) {
+        PublishedState old = published;
+        publish(new PublishedState(old.backend(), old.index(), old.index().publish(), revision));
         quotas.published(revision);
         watchHub.committed(revision, changes);
     }
@@ -213,16 +213,18 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
      * Publishes a change of the index that has no new revision. Call this with the apply lock held.
      */
     void publishIndex() {
-        Published old = published;
-        publish(new Published(old.backend(), old.index(), old.index().publish(), old.revision()));
+        PublishedState old = published;
+        publish(
+                new PublishedState(
+                        old.backend(), old.index(), old.index().publish(), old.revision()));
     }
 
-    private void publish(Published next) {
+    private void publish(PublishedState next) {
         published = next;
         next.index().published(next.backend().epochs().advance());
     }
 
-    Published published() {
+    PublishedState published() {
         return published;
     }
 
@@ -237,7 +239,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         if (revision <= compactRevision) {
             throw MvccException.Reason.COMPACTED.exception();
         }
-        Published now = published;
+        PublishedState now = published;
         if (revision > now.revision()) {
             throw MvccException.Reason.FUTURE_REVISION.exception();
         }
@@ -364,13 +366,13 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     public void restore(Backend backend) {
         compactor.clear();
         compactionHashes.clear();
-        Restored restored = Restored.from(backend, lessor, options);
+        RestoredState restored = RestoredState.from(backend, lessor, options);
         Check.that(
                 restored.compactRevision() >= compactRevision,
                 "the new state is compacted up to revision %d, this one up to %d",
                 restored.compactRevision(),
                 compactRevision);
-        Published old = published;
+        PublishedState old = published;
         held.replace(old, restored.compactRevision());
         // Set this before publishing the new state, because no one may read its incomplete history.
         compactRevision = restored.compactRevision();

@@ -73,7 +73,7 @@ final class KvHasher {
             // No entry is that old.
             return hashing.crc.value();
         }
-        Published published = store.published();
+        PublishedState published = store.published();
         Epochs epochs = published.backend().epochs();
         try (ReadTransaction read = published.backend().flushedRead();
                 Scan scan = new Scan()) {
@@ -84,7 +84,7 @@ final class KvHasher {
                 int ticket = epochs.pin();
                 try {
                     store.requireOpen();
-                    Published pinned = store.published();
+                    PublishedState pinned = store.published();
                     if (!KeyValueStore.isSame(pinned.backend(), published.backend())) {
                         return REPLACED;
                     }
@@ -117,7 +117,7 @@ final class KvHasher {
         }
 
         /** Adds the next entries. Returns whether there are more. */
-        boolean some(Cursor cursor, Published pinned) {
+        boolean some(Cursor cursor, PublishedState pinned) {
             IndexReader index = pinned.index().newReader();
             for (int i = 0; i < ENTRIES_PER_PIN; i++) {
                 cursor.key(key);

@@ -218,7 +218,7 @@ final class SavedIndex implements AutoCloseable {
             long stamp;
             int ticket = backend.epochs().pin();
             try {
-                Published pinned = store.published();
+                PublishedState pinned = store.published();
                 writer = pinned.index().newPieceWriter(pinned.root());
                 stamp = writer.stamp();
                 if (isUnchanged(at, writer) && Arrays.equals(low, old.get(at).low())) {

@@ -45,7 +45,7 @@ final class StoreHistory implements History {
         Backend backend = store.published().backend();
         int ticket = backend.epochs().pin();
         try {
-            Published seen = store.published();
+            PublishedState seen = store.published();
             RevisionSegment[] segments = backend.revisions().segments();
             Generation generation = backend.generation();
             long compacted = store.compactRevision();
@@ -77,7 +77,7 @@ final class StoreHistory implements History {
         Backend backend = store.published().backend();
         int ticket = backend.epochs().pin();
         try {
-            Published seen = store.published();
+            PublishedState seen = store.published();
             RevisionSegment[] segments = backend.revisions().segments();
             Generation generation = backend.generation();
             if (revision < store.compactRevision()

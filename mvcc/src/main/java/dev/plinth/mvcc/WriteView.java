@@ -1,8 +1,8 @@
 package dev.plinth.mvcc;
 
 import dev.plinth.mvcc.backend.Backend;
-import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.mvcc.buffer.RevisionBuffer;
+import dev.plinth.mvcc.buffer.TxnChanges;
 import dev.plinth.mvcc.codec.Bytes;
 import dev.plinth.mvcc.codec.KeyValueEncoder;
 import dev.plinth.mvcc.codec.ValueBytes;
@@ -41,7 +41,7 @@ public final class WriteView implements ReadView {
     private final Lessor lessor;
     private final NamespaceQuotas quotas;
     private final KeyState state = new KeyState();
-    private final Changes changes = new Changes();
+    private final TxnChanges changes = new TxnChanges();
 
     private Backend backend;
     private KeyIndex index;
@@ -52,7 +52,8 @@ public final class WriteView implements ReadView {
     private int ticket;
     private boolean open;
 
-    WriteView(KeyValueStore store, Lessor lessor, NamespaceQuotas quotas, Published published) {
+    WriteView(
+            KeyValueStore store, Lessor lessor, NamespaceQuotas quotas, PublishedState published) {
         this.store = store;
         this.lessor = lessor;
         this.quotas = quotas;
@@ -62,7 +63,7 @@ public final class WriteView implements ReadView {
     }
 
     /** Switches to another backend and index. */
-    void use(Published published) {
+    void use(PublishedState published) {
         backend = published.backend();
         index = published.index();
         indexReader = index.newReader();

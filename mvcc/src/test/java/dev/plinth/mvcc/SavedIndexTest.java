@@ -57,7 +57,7 @@ class SavedIndexTest {
     /** What the index knows at several revisions, and the keys of each lease. */
     private static List<String> content(TestMember member) {
         List<String> lines = new ArrayList<>();
-        Published now = member.store().published();
+        PublishedState now = member.store().published();
         IndexReader reader = now.index().newReader();
         long first = Math.max(1, member.store().compactRevision());
         for (int i = 0; i <= 4; i++) {

@@ -5,12 +5,12 @@ import java.util.List;
 /** Keys of a lease that must be checked before someone may use the lease. */
 public final class KeysToCheck {
     private final List<byte[]> keys;
-    final KeyReview review;
+    final LeaseAccessCache review;
 
     /** Tells whether keys were attached after this list was made. */
     final long attachments;
 
-    KeysToCheck(List<byte[]> keys, KeyReview review) {
+    KeysToCheck(List<byte[]> keys, LeaseAccessCache review) {
         this.keys = keys;
         this.review = review;
         this.attachments = review.attachments();

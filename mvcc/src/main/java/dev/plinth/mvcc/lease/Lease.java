@@ -39,7 +39,7 @@ final class Lease {
     volatile long keyBytes;
 
     /** Null until someone's rights for the keys are checked. */
-    @Nullable KeyReview review;
+    @Nullable LeaseAccessCache review;
 
     /** Callbacks to run when the lease is gone or this member is no longer primary. */
     List<Runnable> waiters = new ArrayList<>(0);

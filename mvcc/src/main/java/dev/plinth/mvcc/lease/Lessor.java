@@ -512,11 +512,11 @@ public final class Lessor {
         try {
             Lease lease = leases.get(id);
             if (lease == null) {
-                return new KeysToCheck(List.of(), new KeyReview());
+                return new KeysToCheck(List.of(), new LeaseAccessCache());
             }
-            KeyReview review = lease.review;
+            LeaseAccessCache review = lease.review;
             if (review == null) {
-                review = new KeyReview();
+                review = new LeaseAccessCache();
                 lease.review = review;
             }
             return new KeysToCheck(

@@ -16,7 +16,7 @@ public final class WatchStream implements AutoCloseable {
 
     private static final long NOT_BLOCKED = -1;
 
-    final Laggards.Owner owner;
+    final UnsyncedWatchers.Owner owner;
     private final WatchHub hub;
     private final WatchSink sink;
 
@@ -34,7 +34,7 @@ public final class WatchStream implements AutoCloseable {
 
     private volatile long resumes;
 
-    WatchStream(WatchHub hub, WatchSink sink, Laggards.Owner owner) {
+    WatchStream(WatchHub hub, WatchSink sink, UnsyncedWatchers.Owner owner) {
         this.owner = owner;
         this.hub = hub;
         this.sink = sink;

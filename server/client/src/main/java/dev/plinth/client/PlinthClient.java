@@ -3,7 +3,7 @@ package dev.plinth.client;
 import dev.plinth.client.engine.EngineSettings;
 import dev.plinth.client.engine.OrderingGuard;
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -198,7 +198,7 @@ public final class PlinthClient implements AutoCloseable {
         private long watchBufferBytes = WATCH_BUFFER_BYTES;
         private @Nullable Executor executor;
         private @Nullable Duration autoSync;
-        private Routes routes = Routes.DIRECT;
+        private RouteResolver routes = RouteResolver.DIRECT;
         private boolean rejectsOldCluster;
 
         private Builder(List<String> endpoints) {
@@ -332,7 +332,7 @@ public final class PlinthClient implements AutoCloseable {
          * @param environment the variables, usually {@link System#getenv()}
          */
         public Builder proxyVariables(Map<String, String> environment) {
-            routes = Routes.of(Map.copyOf(environment));
+            routes = RouteResolver.of(Map.copyOf(environment));
             return this;
         }
 

@@ -1,6 +1,6 @@
 package dev.plinth.client;
 
-import dev.plinth.client.engine.Retries;
+import dev.plinth.client.engine.RetryRules;
 import java.time.Duration;
 import java.util.Locale;
 
@@ -34,7 +34,7 @@ public record RetryPolicy(int attemptsMax, Duration pause, double jitter) {
         }
     }
 
-    Retries retries() {
-        return new Retries(attemptsMax, pause.toNanos(), jitter, true);
+    RetryRules retries() {
+        return new RetryRules(attemptsMax, pause.toNanos(), jitter, true);
     }
 }

@@ -8,10 +8,10 @@ import dev.plinth.client.engine.EngineSettings;
 import dev.plinth.client.engine.LeaseListener;
 import dev.plinth.client.engine.LeaseRenewer;
 import dev.plinth.client.engine.OutgoingHeaders;
-import dev.plinth.client.engine.Retries;
+import dev.plinth.client.engine.RetryRules;
 import dev.plinth.client.engine.RpcClient;
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.List;
@@ -244,7 +244,7 @@ class LeaseRenewerTest {
         EngineSettings settings =
                 new EngineSettings(
                         List.of(Endpoint.of(server.endpoint())),
-                        Routes.DIRECT,
+                        RouteResolver.DIRECT,
                         null,
                         null,
                         null,
@@ -252,7 +252,7 @@ class LeaseRenewerTest {
                         Duration.ZERO,
                         Duration.ZERO,
                         false,
-                        new Retries(1, 0, 0, false),
+                        new RetryRules(1, 0, 0, false),
                         1 << 20,
                         1 << 20,
                         true,

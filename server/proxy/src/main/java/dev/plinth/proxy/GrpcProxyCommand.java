@@ -126,7 +126,7 @@ record GrpcProxyCommand(ProxyContext context) {
                         parts.cluster().direct(),
                         new ClientIdentity.Outgoing(),
                         new UpstreamCalls(sendBytesMax));
-        KeySpace keys = new KeySpace(ByteString.copyFromUtf8(flags.text("namespace")));
+        KeyNamespace keys = new KeyNamespace(ByteString.copyFromUtf8(flags.text("namespace")));
         List<ServerServiceDefinition> services =
                 new ProxyServices(
                                 cluster,
@@ -174,7 +174,7 @@ record GrpcProxyCommand(ProxyContext context) {
         }
     }
 
-    private static Scheduler scheduler(Executor background) {
+    private static TaskScheduler scheduler(Executor background) {
         return (nanos, what) ->
                 CompletableFuture.delayedExecutor(nanos, TimeUnit.NANOSECONDS, background)
                         .execute(what);

@@ -1,6 +1,6 @@
 package dev.plinth.proxy;
 
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.List;
@@ -36,7 +36,7 @@ record HostPort(String host, int port) {
         if (host.isEmpty()) {
             throw new UnknownHostException("no host");
         }
-        return List.of(Routes.addresses(host));
+        return List.of(RouteResolver.addresses(host));
     }
 
     /** The address in the form {@code host:port}. */

@@ -32,11 +32,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class KvProxy extends KVGrpc.KVImplBase {
     private final Channel cluster;
-    private final KeySpace keys;
+    private final KeyNamespace keys;
     private final ReadOrder order;
     private final ResponseCache cache;
 
-    KvProxy(Channel cluster, KeySpace keys, ReadOrder order, ResponseCache cache) {
+    KvProxy(Channel cluster, KeyNamespace keys, ReadOrder order, ResponseCache cache) {
         this.order = order;
         this.cluster = cluster;
         this.keys = keys;

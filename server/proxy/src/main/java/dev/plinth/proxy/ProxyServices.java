@@ -39,7 +39,7 @@ final class ProxyServices {
             Set.of("AuthStatus", "Authenticate", "UserGet", "UserList", "RoleGet", "RoleList");
 
     private final Channel cluster;
-    private final KeySpace keys;
+    private final KeyNamespace keys;
     private final ReadOrder order;
     private final ResponseCache cache;
     private final WatchProxy watches;
@@ -50,10 +50,10 @@ final class ProxyServices {
      */
     ProxyServices(
             Channel cluster,
-            KeySpace keys,
+            KeyNamespace keys,
             ReadOrder order,
             ProxyMetrics metrics,
-            Scheduler scheduler) {
+            TaskScheduler scheduler) {
         this.cluster = cluster;
         this.keys = keys;
         this.order = order;

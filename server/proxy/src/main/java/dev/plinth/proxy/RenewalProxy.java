@@ -39,10 +39,10 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final Channel cluster;
-    private final Scheduler scheduler;
+    private final TaskScheduler scheduler;
     private final Map<ClientIdentity, ClusterStream> clusterStreams = new HashMap<>();
 
-    RenewalProxy(Channel cluster, Scheduler scheduler) {
+    RenewalProxy(Channel cluster, TaskScheduler scheduler) {
         this.cluster = cluster;
         this.scheduler = scheduler;
     }

@@ -9,7 +9,7 @@ import dev.plinth.server.boot.discovery.SrvClients;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.outbound.Connector;
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
 import dev.plinth.server.pem.CredentialFiles;
 import dev.plinth.server.pem.PemException;
@@ -99,7 +99,8 @@ final class ServerDiscovery {
         }
         List<SrvClients.Server> usable = new ArrayList<>();
         // etcd does not follow the proxy variables for this check.
-        Connector connector = new Connector(Routes.DIRECT, Sockets.ofSelector(DIAL_MILLIS), null);
+        Connector connector =
+                new Connector(RouteResolver.DIRECT, Sockets.ofSelector(DIAL_MILLIS), null);
         try (EventLoops loops = EventLoops.selector()) {
             for (SrvClients.Server server : found) {
                 if (!server.scheme().equals("https")) {

@@ -2,7 +2,7 @@ package dev.plinth.proxy;
 
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.outbound.Connector;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -53,7 +53,9 @@ final class TcpForwarder implements AutoCloseable {
             Log log) {
         this.connector =
                 new Connector(
-                        Routes.DIRECT, Sockets.ofSelector((int) dialTimeout.toMillis()), null);
+                        RouteResolver.DIRECT,
+                        Sockets.ofSelector((int) dialTimeout.toMillis()),
+                        null);
         this.listener = listener;
         this.remotes = remotes;
         this.retryDelay = retryDelay;

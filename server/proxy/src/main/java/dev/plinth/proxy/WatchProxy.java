@@ -46,9 +46,9 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     }
 
     private final Channel cluster;
-    private final KeySpace keys;
+    private final KeyNamespace keys;
     private final ProxyMetrics metrics;
-    private final Scheduler scheduler;
+    private final TaskScheduler scheduler;
     private final Map<ClientIdentity, WatchUpstream> upstreams = new HashMap<>();
     private final Map<Group, Set<SharedWatch>> groups = new HashMap<>();
 
@@ -58,7 +58,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     /** Streams that broke since the last response. */
     private int failures;
 
-    WatchProxy(Channel cluster, KeySpace keys, ProxyMetrics metrics, Scheduler scheduler) {
+    WatchProxy(Channel cluster, KeyNamespace keys, ProxyMetrics metrics, TaskScheduler scheduler) {
         this.cluster = cluster;
         this.keys = keys;
         this.metrics = metrics;

@@ -37,7 +37,7 @@ final class WatchUpstream {
 
     private final ClientIdentity caller;
     private final boolean isPaced;
-    private final KeySpace keys;
+    private final KeyNamespace keys;
     private final ClientCall<WatchRequest, WatchResponse> call;
     private final Map<Long, SharedWatch> watches = new HashMap<>();
 
@@ -61,7 +61,11 @@ final class WatchUpstream {
      * @param isPaced whether to read each message only after {@link #readNext}
      */
     WatchUpstream(
-            Channel cluster, ClientIdentity caller, boolean isPaced, KeySpace keys, Owner owner) {
+            Channel cluster,
+            ClientIdentity caller,
+            boolean isPaced,
+            KeyNamespace keys,
+            Owner owner) {
         this.caller = caller;
         this.isPaced = isPaced;
         this.keys = keys;

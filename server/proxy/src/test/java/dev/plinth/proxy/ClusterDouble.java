@@ -31,7 +31,7 @@ final class ClusterDouble implements AutoCloseable {
     }
 
     /** Runs delayed tasks as soon as all earlier tasks are done. */
-    Scheduler scheduler() {
+    TaskScheduler scheduler() {
         return (_, what) -> tasks.add(what);
     }
 

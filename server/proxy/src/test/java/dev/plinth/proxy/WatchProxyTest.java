@@ -35,7 +35,7 @@ class WatchProxyTest {
                         "proxy",
                         new WatchProxy(
                                 wires.cluster(cluster),
-                                new KeySpace(ByteString.EMPTY),
+                                new KeyNamespace(ByteString.EMPTY),
                                 new ProxyMetrics(metrics),
                                 wires.scheduler()));
     }
@@ -320,7 +320,7 @@ class WatchProxyTest {
         WatchProxy service =
                 new WatchProxy(
                         wires.client(wires.start("other cluster", cluster), ""),
-                        new KeySpace(ByteString.EMPTY),
+                        new KeyNamespace(ByteString.EMPTY),
                         new ProxyMetrics(new Metrics()),
                         wires.scheduler());
         List<StreamObserver<WatchRequest>> streams = new ArrayList<>();

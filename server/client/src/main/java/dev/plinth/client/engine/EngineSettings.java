@@ -1,7 +1,7 @@
 package dev.plinth.client.engine;
 
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record EngineSettings(
         List<Endpoint> endpoints,
-        Routes routes,
+        RouteResolver routes,
         @Nullable TlsFiles tls,
         @Nullable User user,
         @Nullable Supplier<String> token,
@@ -41,7 +41,7 @@ public record EngineSettings(
         Duration keepAliveTime,
         Duration keepAliveTimeout,
         boolean probesIdle,
-        Retries retries,
+        RetryRules retries,
         int sendBytesMax,
         int receiveBytesMax,
         boolean spreadsCalls,

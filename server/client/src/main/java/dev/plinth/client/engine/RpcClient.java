@@ -56,7 +56,7 @@ public final class RpcClient implements AutoCloseable {
 
     private static final Status CLOSED = Status.CANCELLED.withDescription(CLOSED_TEXT);
 
-    private final Carriers carriers;
+    private final CallTransports transports;
     private final EngineSettings settings;
     private final Failures failures;
     private final RandomGenerator random;
@@ -65,8 +65,11 @@ public final class RpcClient implements AutoCloseable {
     private final boolean hasIdentity;
 
     private RpcClient(
-            Carriers carriers, EngineSettings settings, Failures failures, RandomGenerator random) {
-        this.carriers = carriers;
+            CallTransports transports,
+            EngineSettings settings,
+            Failures failures,
+            RandomGenerator random) {
+        this.transports = transports;
         this.settings = settings;
         this.failures = failures;
         this.random = random;
@@ -88,8 +91,8 @@ public final class RpcClient implements AutoCloseable {
             RandomGenerator random,
             @Nullable EventLoops loops)
             throws IOException, GeneralSecurityException {
-        Carriers carriers = new Carriers(settings, Connection.open(settings, loops));
-        return new RpcClient(carriers, settings, failures, random);
+        CallTransports transports = new CallTransports(settings, Connection.open(settings, loops));
+        return new RpcClient(transports, settings, failures, random);
     }
 
     /**
@@ -98,7 +101,7 @@ public final class RpcClient implements AutoCloseable {
      */
     public static RpcClient startingWith(
             Shortcut shortcut, EngineSettings settings, Failures failures, RandomGenerator random) {
-        return new RpcClient(new Carriers(settings, shortcut), settings, failures, random);
+        return new RpcClient(new CallTransports(settings, shortcut), settings, failures, random);
     }
 
     private TokenCache.Source source() {
@@ -132,7 +135,7 @@ public final class RpcClient implements AutoCloseable {
 
     /** Whether a call failed because of its token and the client can get a new one. */
     public boolean mayTryOtherToken(@Nullable String refusal) {
-        return hasIdentity && Retries.wantsToken(refusal);
+        return hasIdentity && RetryRules.wantsToken(refusal);
     }
 
     /** Converts the status of a stream that has ended into an exception. */
@@ -142,7 +145,7 @@ public final class RpcClient implements AutoCloseable {
 
     /** The list of servers, which may change at any time. */
     public EndpointList endpoints() {
-        return carriers.connection().endpoints();
+        return transports.connection().endpoints();
     }
 
     /**
@@ -207,7 +210,8 @@ public final class RpcClient implements AutoCloseable {
             String token,
             ClientCall.Listener<A> listener) {
         ClientCall<Q, A> call =
-                carriers.connection()
+                transports
+                        .connection()
                         .channel()
                         .newCall(method, CallOptions.DEFAULT.withWaitForReady());
         call.start(listener, headers.withToken(token));
@@ -217,14 +221,14 @@ public final class RpcClient implements AutoCloseable {
     /** Returns a channel that sends the token, for calls made without this class. */
     public Channel identified(OutgoingHeaders headers, String token) {
         return ClientInterceptors.intercept(
-                carriers.connection().channel(),
+                transports.connection().channel(),
                 MetadataUtils.newAttachHeadersInterceptor(headers.withToken(token)));
     }
 
     /** Fails all open calls and streams. */
     @Override
     public void close() {
-        carriers.close();
+        transports.close();
     }
 
     /**
@@ -274,7 +278,7 @@ public final class RpcClient implements AutoCloseable {
             this.deadline = deadline;
             this.reading = reading;
             this.isIdentified = isIdentified;
-            this.isRepeatable = Retries.isRepeatable(method.getFullMethodName(), request);
+            this.isRepeatable = RetryRules.isRepeatable(method.getFullMethodName(), request);
         }
 
         CompletableFuture<R> start() {
@@ -346,7 +350,7 @@ public final class RpcClient implements AutoCloseable {
                 return;
             }
             attempts++;
-            if (carriers.hasConnection() || !endsWithoutGrpc(token)) {
+            if (transports.hasConnection() || !endsWithoutGrpc(token)) {
                 sendByGrpc(token);
             }
         }
@@ -355,7 +359,7 @@ public final class RpcClient implements AutoCloseable {
         private boolean endsWithoutGrpc(String token) {
             Deadline limit = deadline;
             Shortcut.Outcome<A> outcome =
-                    carriers.tryShortcut(shortcut ->
+                    transports.tryShortcut(shortcut ->
                             shortcut.call(
                                     method, request, headers.all(token), isRepeatable, limit));
             if (outcome != null) {
@@ -364,7 +368,7 @@ public final class RpcClient implements AutoCloseable {
             }
             long start = System.nanoTime();
             try {
-                var _ = carriers.connection();
+                var _ = transports.connection();
             } catch (RuntimeException e) {
                 end(Status.UNAVAILABLE.withDescription(e.getMessage()), false);
                 return true;
@@ -377,7 +381,7 @@ public final class RpcClient implements AutoCloseable {
         }
 
         private void sendByGrpc(String token) {
-            Connection connection = carriers.connection();
+            Connection connection = transports.connection();
             SendTracer tracer = new SendTracer();
             // gRPC starts a call that has waited for the connection on the call's executor, whose
             // threads would mix up the order.
@@ -431,14 +435,14 @@ public final class RpcClient implements AutoCloseable {
 
         private void failed(Status status, String token, boolean wasSent) {
             boolean isHarmless = isRepeatable || !wasSent;
-            if (isHarmless && carriers.isClosed()) {
+            if (isHarmless && transports.isClosed()) {
                 end(CLOSED, false);
             } else if (attempts >= settings.retries().attemptsMax() || isOver()) {
                 end(status, !isHarmless);
-            } else if (isIdentified && Retries.wantsToken(status.getDescription())) {
+            } else if (isIdentified && RetryRules.wantsToken(status.getDescription())) {
                 // A call with such a token has changed nothing, so even a write may be repeated.
                 pause(() -> attemptWith(tokens.replace(token)));
-            } else if (settings.retries().isAllowed(isHarmless, status, carriers.servers())) {
+            } else if (settings.retries().isAllowed(isHarmless, status, transports.servers())) {
                 pause(this::attempt);
             } else {
                 end(status, !isHarmless);
@@ -451,7 +455,7 @@ public final class RpcClient implements AutoCloseable {
 
         void end(Status status, boolean mayBeDone) {
             result.completeExceptionally(
-                    failures.of(mayBeDone ? status : carriers.explained(status), mayBeDone));
+                    failures.of(mayBeDone ? status : transports.explained(status), mayBeDone));
         }
 
         private void pause(Runnable next) {
@@ -459,8 +463,8 @@ public final class RpcClient implements AutoCloseable {
                 return;
             }
             // The next attempt may run on a thread that must not block.
-            carriers.leaveShortcut();
-            long nanos = settings.retries().pauseNanos(attempts, carriers.servers(), random);
+            transports.leaveShortcut();
+            long nanos = settings.retries().pauseNanos(attempts, transports.servers(), random);
             if (nanos == 0) {
                 next.run();
             } else {

@@ -1,8 +1,8 @@
 package dev.plinth.client.engine;
 
-import dev.plinth.server.handshake.Dialer;
+import dev.plinth.server.handshake.DialingSslContext;
+import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.handshake.TlsProfile;
-import dev.plinth.server.handshake.TlsSide;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -35,17 +35,18 @@ public record TlsFiles(
      * @throws IOException if a file cannot be read
      * @throws GeneralSecurityException if a file has the wrong content
      */
-    public Dialer context() throws IOException, GeneralSecurityException {
-        return new Dialer(open(TlsProfile.Offer.GRPC), TlsFiles::warn);
+    public DialingSslContext context() throws IOException, GeneralSecurityException {
+        return new DialingSslContext(open(TlsProfile.Offer.GRPC), TlsFiles::warn);
     }
 
     /** Reads the files, for HTTP/1.1. Fails like {@link #context}. */
-    public TlsSide forPages() throws IOException, GeneralSecurityException {
+    public ReloadingTlsContext forPages() throws IOException, GeneralSecurityException {
         return open(TlsProfile.Offer.USUAL);
     }
 
-    private TlsSide open(TlsProfile.Offer offer) throws IOException, GeneralSecurityException {
-        return new TlsSide(
+    private ReloadingTlsContext open(TlsProfile.Offer offer)
+            throws IOException, GeneralSecurityException {
+        return new ReloadingTlsContext(
                 TlsProfile.ofClient(certificate, key, authorities, skipsVerification, offer),
                 InstantSource.system(),
                 (file, reason) -> warn("the previous " + file + " stays in use: " + reason));

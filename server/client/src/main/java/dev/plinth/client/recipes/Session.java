@@ -28,7 +28,7 @@ public final class Session implements AutoCloseable {
     /** Watches of threads that wait for their turn. They end with the session. */
     private final Set<WatchCursor> waiting = ConcurrentHashMap.newKeySet();
 
-    private final SharedPlaces places = new SharedPlaces();
+    private final QueueKeyRefCounts places = new QueueKeyRefCounts();
 
     private Session(PlinthClient client, Lease lease) {
         this.client = client;
@@ -86,7 +86,7 @@ public final class Session implements AutoCloseable {
         return watch;
     }
 
-    SharedPlaces places() {
+    QueueKeyRefCounts places() {
         return places;
     }
 

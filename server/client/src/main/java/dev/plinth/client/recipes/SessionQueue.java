@@ -35,7 +35,7 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
 
     private boolean hasGivenUp;
 
-    private final SharedPlaces.Shared shared;
+    private final QueueKeyRefCounts.Shared shared;
     private final AtomicBoolean isOpen = new AtomicBoolean(true);
 
     /** Null until the session has entered the queue. */
@@ -104,7 +104,7 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
         }
     }
 
-    private static void share(SharedPlaces.Shared with, Place seen) {
+    private static void share(QueueKeyRefCounts.Shared with, Place seen) {
         synchronized (with) {
             if (with.place == null || with.place.createRevision() < seen.createRevision()) {
                 with.place = seen;
@@ -209,7 +209,8 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
     }
 
     private void quit(boolean deletes) {
-        SharedPlaces.Shared joined = isOpen.getAndSet(false) ? shared : session.places().join(name);
+        QueueKeyRefCounts.Shared joined =
+                isOpen.getAndSet(false) ? shared : session.places().join(name);
         Place own = place;
         if (own != null) {
             share(joined, own);
@@ -222,7 +223,7 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
                         deletes ? () -> Uninterrupted.run(() -> leave(joined)) : () -> {});
     }
 
-    private void leave(SharedPlaces.Shared joined) {
+    private void leave(QueueKeyRefCounts.Shared joined) {
         Place known;
         Bytes uncertainValue;
         synchronized (joined) {

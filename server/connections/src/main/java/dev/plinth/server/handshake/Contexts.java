@@ -51,7 +51,8 @@ final class Contexts {
         SslContextBuilder builder;
         if (role == Purpose.SERVER) {
             builder =
-                    SslContextBuilder.forServer(new OwnKeys(Objects.requireNonNull(identity)))
+                    SslContextBuilder.forServer(
+                                    new FixedKeyManager(Objects.requireNonNull(identity)))
                             .clientAuth(verifier == null ? ClientAuth.NONE : ClientAuth.REQUIRE);
         } else {
             builder =
@@ -59,7 +60,7 @@ final class Contexts {
                             .endpointIdentificationAlgorithm("")
                             .sessionTimeout(CLIENT_SESSION_SECONDS);
             if (identity != null) {
-                builder.keyManager(new OwnKeys(identity));
+                builder.keyManager(new FixedKeyManager(identity));
             }
         }
         // Without a trust manager, even a server that needs none would load the system's CAs.

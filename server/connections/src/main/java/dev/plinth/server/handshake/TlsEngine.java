@@ -7,7 +7,7 @@ import java.security.interfaces.ECPublicKey;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 
-/** An implementation of TLS. Both leave the verdict on a chain to {@link Verifier}. */
+/** An implementation of TLS. Both leave the verdict on a chain to {@link HandshakeVerifier}. */
 public enum TlsEngine {
     /** Fast from the first byte, but it refuses some certificates before we see them. */
     BORINGSSL,

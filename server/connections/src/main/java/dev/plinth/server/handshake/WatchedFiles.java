@@ -35,7 +35,7 @@ final class WatchedFiles<T> {
     private final Parser<T> parser;
     private final Approval<T> approval;
     private final Consumer<T> onChange;
-    private final Renewals renewals;
+    private final ReloadListener renewals;
     private final InstantSource clock;
     private T value;
     private byte[][] used;
@@ -51,7 +51,7 @@ final class WatchedFiles<T> {
             Parser<T> parser,
             Approval<T> approval,
             Consumer<T> onChange,
-            Renewals renewals,
+            ReloadListener renewals,
             InstantSource clock)
             throws IOException, GeneralSecurityException {
         this.paths = paths;
@@ -90,7 +90,7 @@ final class WatchedFiles<T> {
         } catch (IOException e) {
             if (!isUnreadable) {
                 isUnreadable = true;
-                renewals.refused(paths.getFirst(), Reasons.ofFile(e));
+                renewals.refused(paths.getFirst(), HandshakeErrors.ofFile(e));
             }
         }
         return value;

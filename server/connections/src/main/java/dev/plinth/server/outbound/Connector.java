@@ -23,7 +23,7 @@ public final class Connector {
     /** Servers that have left the cluster are never dialled again, so their entries are bounded. */
     private static final int SERVERS_MAX = 256;
 
-    private final Routes routes;
+    private final RouteResolver routes;
     private final Sockets sockets;
     private final @Nullable Consumer<String> onBypass;
     private final Map<Endpoint, SocketAddress> worked = new ConcurrentHashMap<>();
@@ -33,7 +33,7 @@ public final class Connector {
      *
      * @param onBypass learns why a connection went without its proxy; null to never go without it
      */
-    public Connector(Routes routes, Sockets sockets, @Nullable Consumer<String> onBypass) {
+    public Connector(RouteResolver routes, Sockets sockets, @Nullable Consumer<String> onBypass) {
         this.routes = routes;
         this.sockets = sockets;
         this.onBypass = onBypass;
@@ -118,7 +118,7 @@ public final class Connector {
         }
 
         private void lookUp(ProxyVariables.@Nullable Proxy proxy) {
-            if (Routes.needsLookup(server, proxy)) {
+            if (RouteResolver.needsLookup(server, proxy)) {
                 startLookup(() -> find(proxy));
             } else {
                 find(proxy);

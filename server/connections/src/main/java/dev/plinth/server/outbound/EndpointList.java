@@ -30,7 +30,7 @@ public final class EndpointList extends NameResolver.Factory {
 
     private final Executor tasks;
     private final List<Resolver> resolvers = new ArrayList<>();
-    private final Routes routes;
+    private final RouteResolver routes;
 
     /**
      * The last known addresses of each server. They stay in use while the name service fails, which
@@ -40,7 +40,7 @@ public final class EndpointList extends NameResolver.Factory {
 
     private List<Endpoint> endpoints;
 
-    EndpointList(List<Endpoint> endpoints, Executor tasks, Routes routes) {
+    EndpointList(List<Endpoint> endpoints, Executor tasks, RouteResolver routes) {
         this.tasks = tasks;
         this.routes = routes;
         this.endpoints = List.copyOf(endpoints);
@@ -86,7 +86,7 @@ public final class EndpointList extends NameResolver.Factory {
             ways = shuffled(routes.to(endpoint, proxy));
             known.put(endpoint, ways);
         } catch (UnknownHostException _) {
-            ways = known.getOrDefault(endpoint, List.of(Routes.unresolved(endpoint, proxy)));
+            ways = known.getOrDefault(endpoint, List.of(RouteResolver.unresolved(endpoint, proxy)));
         }
         return new EquivalentAddressGroup(
                 ways,
@@ -114,7 +114,7 @@ public final class EndpointList extends NameResolver.Factory {
     }
 
     private boolean needsLookup(Endpoint endpoint) {
-        return Routes.needsLookup(endpoint, routes.proxyFor(endpoint, true));
+        return RouteResolver.needsLookup(endpoint, routes.proxyFor(endpoint, true));
     }
 
     private final class Resolver extends NameResolver {

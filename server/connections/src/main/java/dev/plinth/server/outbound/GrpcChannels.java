@@ -1,6 +1,6 @@
 package dev.plinth.server.outbound;
 
-import dev.plinth.server.handshake.Dialer;
+import dev.plinth.server.handshake.DialingSslContext;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.channel.Channel;
@@ -24,9 +24,9 @@ public final class GrpcChannels {
             "io.netty.channel.epoll.EpollChannelOption#TCP_USER_TIMEOUT";
 
     private final EndpointList endpoints;
-    private final Routes routes;
+    private final RouteResolver routes;
     private final Sockets sockets;
-    private final @Nullable Dialer tls;
+    private final @Nullable DialingSslContext tls;
     private volatile @Nullable String proxyFailure;
 
     /**
@@ -35,7 +35,10 @@ public final class GrpcChannels {
      * @param tls null for plain text
      */
     public GrpcChannels(
-            List<Endpoint> servers, Routes routes, Sockets sockets, @Nullable Dialer tls) {
+            List<Endpoint> servers,
+            RouteResolver routes,
+            Sockets sockets,
+            @Nullable DialingSslContext tls) {
         this.endpoints = new EndpointList(servers, Connector::startLookup, routes);
         this.routes = routes;
         this.sockets = sockets;
@@ -60,7 +63,7 @@ public final class GrpcChannels {
             builder.withOption(ChannelOption.valueOf(USER_TIMEOUT), null);
         }
         ChannelFactory<? extends Channel> plain = channels();
-        Dialer dialer = tls;
+        DialingSslContext dialer = tls;
         if (dialer == null) {
             builder.usePlaintext().channelFactory(plain);
         } else {

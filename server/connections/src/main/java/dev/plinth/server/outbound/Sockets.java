@@ -21,7 +21,7 @@ import java.net.UnknownHostException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens a connection on one of the ways that {@link Routes} finds. Any thread.
+ * Opens a connection on one of the ways that {@link RouteResolver} finds. Any thread.
  *
  * @param tcp the type of socket that suits the event loops
  * @param unix likewise

@@ -37,8 +37,8 @@ public final class PemKeys {
                 return factory.generatePrivate(new PKCS8EncodedKeySpec(key));
             } catch (InvalidKeySpecException e) {
                 return switch (algorithm) {
-                    case "RSA" -> OlderKeys.rsaPrivate(key);
-                    case "EC" -> OlderKeys.ecPrivate(key);
+                    case "RSA" -> LegacyKeyFormats.rsaPrivate(key);
+                    case "EC" -> LegacyKeyFormats.ecPrivate(key);
                     default -> throw e;
                 };
             }
@@ -59,7 +59,8 @@ public final class PemKeys {
             byte[] x509 =
                     switch (block.label()) {
                         case "PUBLIC KEY" -> block.content();
-                        case "RSA PUBLIC KEY" -> OlderKeys.rsaPublic(block.content()).getEncoded();
+                        case "RSA PUBLIC KEY" ->
+                                LegacyKeyFormats.rsaPublic(block.content()).getEncoded();
                         case "CERTIFICATE" ->
                                 certificate(block.content()).getPublicKey().getEncoded();
                         default -> throw new PemException("not a public key: " + block.label());

@@ -46,7 +46,7 @@ class EndpointListTest {
                 new EndpointList(
                         List.of(Endpoint.of("member:1")),
                         Runnable::run,
-                        new Routes(
+                        new RouteResolver(
                                 Map.of(),
                                 name -> {
                                     if (isDown.get()) {
@@ -77,7 +77,7 @@ class EndpointListTest {
                 new EndpointList(
                         List.of(Endpoint.of("member:1")),
                         lookup -> lookups.add(Thread.startVirtualThread(lookup)),
-                        new Routes(
+                        new RouteResolver(
                                 Map.of(),
                                 name -> {
                                     if (!name.equals("member")) {

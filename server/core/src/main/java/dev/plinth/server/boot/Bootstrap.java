@@ -26,7 +26,7 @@ import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogMetrics;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
 import dev.plinth.server.replication.peer.endpoints.RemoteCluster;
 import dev.plinth.server.replication.peer.http.PeerHttp;
@@ -192,7 +192,10 @@ public final class Bootstrap {
         RemoteCluster remote = new RemoteCluster(new PeerHttp(peerPort.dialer()));
         ServerConfig found =
                 new InitialMembers(
-                                config, DnsNameService.ofSystem(), Routes.of(System.getenv()), log)
+                                config,
+                                DnsNameService.ofSystem(),
+                                RouteResolver.of(System.getenv()),
+                                log)
                         .found();
         return config.cluster().isExisting()
                 ? new JoinedCluster(found).plan(remote)

@@ -14,7 +14,7 @@ import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.outbound.Connector;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
 import dev.plinth.server.replication.consensus.CommitTimes;
 import dev.plinth.server.replication.consensus.MessageReceiver;
@@ -168,7 +168,7 @@ final class PeerPort {
                         source);
         // etcd would give up. But variables that are meant for a backup must not split a cluster.
         return new Connector(
-                Routes.of(System.getenv()),
+                RouteResolver.of(System.getenv()),
                 types,
                 why -> log.warn("reached a peer without the proxy", "error", why));
     }

@@ -2,7 +2,7 @@ package dev.plinth.server.observability;
 
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.GrpcChannels;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
@@ -59,7 +59,7 @@ public final class SpanSenders implements GrpcSenderProvider {
             GrpcChannels ways =
                     new GrpcChannels(
                             List.of(Endpoint.of(config.getEndpoint().toString())),
-                            Routes.of(System.getenv()),
+                            RouteResolver.of(System.getenv()),
                             Sockets.ofSelector(CONNECT_MILLIS),
                             null);
             RetryPolicy retries = config.getRetryPolicy();

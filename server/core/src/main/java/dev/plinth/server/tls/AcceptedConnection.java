@@ -2,8 +2,8 @@ package dev.plinth.server.tls;
 
 import static java.util.stream.Collectors.joining;
 
-import dev.plinth.server.handshake.Fallbacks;
-import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.handshake.EngineFallbacks;
+import dev.plinth.server.handshake.HandshakeErrors;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogRateLimiter;
 import dev.plinth.server.pem.PemKeys;
@@ -53,7 +53,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
             String endpoint,
             @Nullable RevocationList revoked,
             boolean matchesAddress,
-            Fallbacks fallbacks,
+            EngineFallbacks fallbacks,
             Executor lookups,
             LogRateLimiter warnings,
             Log log) {}
@@ -201,7 +201,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                             "server-name",
                             ServerNameSniffer.of(ctx.channel()),
                             "error",
-                            Reasons.ofHandshake(cause)
+                            HandshakeErrors.ofHandshake(cause)
                                     + (mayWorkNextTime
                                             ? "; its next connection gets the JDK's TLS engine, which takes more kinds of certificate"
                                             : ""));

@@ -3,8 +3,8 @@ package dev.plinth.server.tls;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.config.TlsSettings;
+import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.handshake.TlsProfile;
-import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.x509.Authorities;
 import dev.plinth.server.x509.CertificateNames;
@@ -73,7 +73,7 @@ public final class CertificateAudit {
                     role == Purpose.SERVER
                             ? TlsProfiles.listening(settings, ServerTls.HTTP)
                             : TlsProfiles.dialing(settings);
-            TlsSide side = LoggingReloadListener.open(profile, clock, log);
+            ReloadingTlsContext side = LoggingReloadListener.open(profile, clock, log);
             Identity own = side.identity();
             int before = findings.size();
             if (own != null) {
@@ -104,7 +104,8 @@ public final class CertificateAudit {
         }
     }
 
-    private void checkOwn(String use, TlsSettings settings, TlsSide side, Identity own) {
+    private void checkOwn(
+            String use, TlsSettings settings, ReloadingTlsContext side, Identity own) {
         attempt(use, own, () -> side.tryOut(own));
         RefusedCertificate flaw = side.flaw(own);
         if (flaw == null) {

@@ -1,6 +1,6 @@
 package dev.plinth.server.tls;
 
-import dev.plinth.server.handshake.TlsSide;
+import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.x509.Authorities;
 import dev.plinth.server.x509.Identity;
@@ -19,14 +19,15 @@ public final class CertificateMetrics {
     private CertificateMetrics() {}
 
     /** Each scrape looks at the files, like a new connection. */
-    public static void register(Metrics metrics, List<TlsSide> sides, InstantSource clock) {
+    public static void register(
+            Metrics metrics, List<ReloadingTlsContext> sides, InstantSource clock) {
         metrics.gauges(
                 "plinth_certificate_expiry_days",
                 "Days until a certificate or a CA in use expires; negative if it has.",
                 List.of("file", "subject", "serial"),
                 () -> {
                     Map<List<String>, Double> days = new LinkedHashMap<>();
-                    for (TlsSide side : sides) {
+                    for (ReloadingTlsContext side : sides) {
                         Identity own = side.identity();
                         if (own != null) {
                             add(days, own.file(), own.chain(), clock);

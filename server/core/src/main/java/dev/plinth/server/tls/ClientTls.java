@@ -1,8 +1,8 @@
 package dev.plinth.server.tls;
 
 import dev.plinth.server.config.TlsSettings;
-import dev.plinth.server.handshake.Dialer;
-import dev.plinth.server.handshake.TlsSide;
+import dev.plinth.server.handshake.DialingSslContext;
+import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.sockets.TlsFastPath;
 import io.netty.channel.Channel;
@@ -12,9 +12,9 @@ import javax.net.ssl.SSLException;
 
 /** TLS for connections that this member opens. Thread-safe. */
 public final class ClientTls {
-    private final Dialer dialer;
+    private final DialingSslContext dialer;
 
-    private ClientTls(Dialer dialer) {
+    private ClientTls(DialingSslContext dialer) {
         this.dialer = dialer;
     }
 
@@ -25,17 +25,19 @@ public final class ClientTls {
      */
     public static ClientTls open(TlsSettings settings, InstantSource clock, Log log)
             throws TlsException {
-        TlsSide side = LoggingReloadListener.open(TlsProfiles.dialing(settings), clock, log);
+        ReloadingTlsContext side =
+                LoggingReloadListener.open(TlsProfiles.dialing(settings), clock, log);
         try {
             return new ClientTls(
-                    new Dialer(side, why -> log.warn("cannot connect to a peer", "error", why)));
+                    new DialingSslContext(
+                            side, why -> log.warn("cannot connect to a peer", "error", why)));
         } catch (SSLException e) {
             throw new TlsException("TLS cannot be set up: " + e.getMessage(), e);
         }
     }
 
     /** The files and settings. */
-    public TlsSide side() {
+    public ReloadingTlsContext side() {
         return dialer.side();
     }
 

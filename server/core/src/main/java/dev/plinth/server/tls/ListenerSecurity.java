@@ -3,7 +3,7 @@ package dev.plinth.server.tls;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.config.TlsSettings;
-import dev.plinth.server.handshake.TlsSide;
+import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import java.time.InstantSource;
@@ -80,7 +80,7 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
     }
 
     /** The certificates and CAs in use. */
-    public Stream<TlsSide> sides() {
+    public Stream<ReloadingTlsContext> sides() {
         return Stream.of(client, metrics).filter(Objects::nonNull).map(ServerTls::side);
     }
 

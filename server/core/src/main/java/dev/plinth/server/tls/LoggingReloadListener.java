@@ -1,9 +1,9 @@
 package dev.plinth.server.tls;
 
-import dev.plinth.server.handshake.Reasons;
-import dev.plinth.server.handshake.Renewals;
+import dev.plinth.server.handshake.HandshakeErrors;
+import dev.plinth.server.handshake.ReloadListener;
+import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.handshake.TlsProfile;
-import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.x509.Authorities;
 import dev.plinth.server.x509.CertificateNames;
@@ -14,18 +14,18 @@ import java.security.GeneralSecurityException;
 import java.time.InstantSource;
 
 /** Logs what becomes of changed certificate, key and CA files. */
-public record LoggingReloadListener(Log log) implements Renewals {
+public record LoggingReloadListener(Log log) implements ReloadListener {
     /**
      * Reads the files of a profile.
      *
      * @throws TlsException naming the unusable file
      */
-    public static TlsSide open(TlsProfile profile, InstantSource clock, Log log)
+    public static ReloadingTlsContext open(TlsProfile profile, InstantSource clock, Log log)
             throws TlsException {
         try {
-            return new TlsSide(profile, clock, new LoggingReloadListener(log));
+            return new ReloadingTlsContext(profile, clock, new LoggingReloadListener(log));
         } catch (IOException e) {
-            throw new TlsException(Reasons.ofFile(e), e);
+            throw new TlsException(HandshakeErrors.ofFile(e), e);
         } catch (GeneralSecurityException e) {
             throw new TlsException(String.valueOf(e.getMessage()), e);
         }

@@ -1,9 +1,9 @@
 package dev.plinth.server.tls;
 
 import dev.plinth.server.config.TlsSettings;
-import dev.plinth.server.handshake.FirstRecord;
+import dev.plinth.server.handshake.EngineSelector;
+import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.handshake.TlsEngine;
-import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogRateLimiter;
 import dev.plinth.server.sockets.TlsFastPath;
@@ -27,13 +27,13 @@ public final class ServerTls {
 
     static final int HANDSHAKE_MILLIS = 10_000;
 
-    private final TlsSide side;
+    private final ReloadingTlsContext side;
     private final TlsSettings settings;
     private final AcceptedConnection.Rules rules;
     private final boolean isOptional;
 
     private ServerTls(
-            TlsSide side,
+            ReloadingTlsContext side,
             TlsSettings settings,
             AcceptedConnection.Rules rules,
             boolean isOptional) {
@@ -65,7 +65,7 @@ public final class ServerTls {
         if (!settings.hasCertificate()) {
             throw new TlsException("no certificate and key for " + endpoint + " listeners");
         }
-        TlsSide side =
+        ReloadingTlsContext side =
                 LoggingReloadListener.open(TlsProfiles.listening(settings, protocols), clock, log);
         Identity own = Objects.requireNonNull(side.identity());
         RefusedCertificate flaw = side.flaw(own);
@@ -123,7 +123,7 @@ public final class ServerTls {
     }
 
     /** The files and settings. */
-    public TlsSide side() {
+    public ReloadingTlsContext side() {
         return side;
     }
 
@@ -137,7 +137,8 @@ public final class ServerTls {
         pipeline.addLast(new ServerNameSniffer());
         if (settings.demandsCertificate()) {
             TlsFastPath.addAround(
-                    new FirstRecord(side, settings.isForPeers(), host, HANDSHAKE_MILLIS), pipeline);
+                    new EngineSelector(side, settings.isForPeers(), host, HANDSHAKE_MILLIS),
+                    pipeline);
         } else {
             SslHandler handler = side.context(host).newHandler(connection.alloc());
             handler.setHandshakeTimeoutMillis(HANDSHAKE_MILLIS);

@@ -2,9 +2,9 @@ package dev.plinth.server.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.handshake.HandshakeErrors;
+import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.handshake.TlsProfile;
-import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.harness.ServerProcess;
@@ -145,7 +145,8 @@ class IdentityIT {
                         TlsProfile.Offer.USUAL);
         var context =
                 (JdkSslContext)
-                        new TlsSide(profile, InstantSource.system(), (_, _) -> {}).jdkContext();
+                        new ReloadingTlsContext(profile, InstantSource.system(), (_, _) -> {})
+                                .jdkContext();
         connections++;
         InetAddress source = InetAddress.ofLiteral("127.0.1." + connections);
         try (Socket plain =
@@ -179,7 +180,7 @@ class IdentityIT {
             socket.setSoTimeout(60_000);
             return "read " + socket.getInputStream().read();
         } catch (IOException e) {
-            return Reasons.ofHandshake(e).replace("remote error: tls: ", "");
+            return HandshakeErrors.ofHandshake(e).replace("remote error: tls: ", "");
         }
     }
 

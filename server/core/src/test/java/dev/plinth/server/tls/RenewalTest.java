@@ -3,8 +3,8 @@ package dev.plinth.server.tls;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.handshake.TlsProfile;
-import dev.plinth.server.handshake.TlsSide;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.server.testing.TestCertificate;
@@ -30,7 +30,7 @@ class RenewalTest {
     private Instant now = Instant.now();
     private TestAuthority authority;
     private TestAuthority.Identity first;
-    private TlsSide side;
+    private ReloadingTlsContext side;
 
     @BeforeEach
     void start() throws TlsException {
@@ -39,7 +39,7 @@ class RenewalTest {
         side = open();
     }
 
-    private TlsSide open() throws TlsException {
+    private ReloadingTlsContext open() throws TlsException {
         var trust = new TlsProfile.Trust(authority.certificate(), List.of(), List.of(), true);
         var offer =
                 new TlsProfile.Offer(

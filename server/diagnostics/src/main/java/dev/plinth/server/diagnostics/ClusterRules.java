@@ -12,21 +12,21 @@ final class ClusterRules {
     private static final int PROBES_MIN = 3;
     private static final int ELECTIONS_MIN = 5;
 
-    private final Examination exam;
-    private final Vitals vitals;
+    private final RuleEvaluation exam;
+    private final MemberFacts facts;
     private final MetricsPage metrics;
 
-    private ClusterRules(Examination exam) {
+    private ClusterRules(RuleEvaluation exam) {
         this.exam = exam;
-        this.vitals = exam.vitals;
+        this.facts = exam.facts;
         this.metrics = exam.metrics;
     }
 
-    static void apply(Examination exam) {
+    static void apply(RuleEvaluation exam) {
         ClusterRules rules = new ClusterRules(exam);
         rules.leader();
         rules.alarms();
-        new TreeSet<>(exam.vitals.peers().keySet()).forEach(rules::peer);
+        new TreeSet<>(exam.facts.peers().keySet()).forEach(rules::peer);
         rules.summarizePeers();
         rules.roundTrips();
         rules.versions();
@@ -40,21 +40,21 @@ final class ClusterRules {
                     "leader",
                     "there is no leader",
                     "Start members until more than half of them run, and check that they reach each other.");
-        } else if (elections >= ELECTIONS_MIN && elections > vitals.upSeconds() / 3600) {
+        } else if (elections >= ELECTIONS_MIN && elections > facts.upSeconds() / 3600) {
             exam.found(
                     Severity.WARNING,
                     "leader",
                     "the leader has changed "
                             + Amounts.count(elections)
                             + " times in "
-                            + Amounts.seconds(vitals.upSeconds()),
+                            + Amounts.seconds(facts.upSeconds()),
                     "Unless members were restarted, look for a slow disk or network, or raise --election-timeout.");
         }
         exam.otherwise("leader", "there is one", 0);
     }
 
     private void alarms() {
-        for (String alarm : new TreeSet<>(vitals.alarms())) {
+        for (String alarm : new TreeSet<>(facts.alarms())) {
             exam.found(
                     Severity.ERROR,
                     "alarms",
@@ -67,7 +67,7 @@ final class ClusterRules {
     }
 
     private void peer(String id) {
-        String name = vitals.peerName(id);
+        String name = facts.peerName(id);
         boolean isConnected =
                 metrics.all("etcd_network_active_peers").stream()
                         .anyMatch(peer -> peer.label("Remote").equals(id) && peer.value() > 0);
@@ -79,7 +79,7 @@ final class ClusterRules {
                     "Start it, or check its peer URL, the firewall and the peer certificates. Remove it if it is gone for good.");
             return;
         }
-        if (roundTrip(id) > vitals.electionSeconds() / 10) {
+        if (roundTrip(id) > facts.electionSeconds() / 10) {
             exam.found(
                     Severity.WARNING,
                     "peers",
@@ -120,7 +120,7 @@ final class ClusterRules {
     }
 
     private void summarizePeers() {
-        Set<String> peers = vitals.peers().keySet();
+        Set<String> peers = facts.peers().keySet();
         if (peers.isEmpty()) {
             return;
         }
@@ -139,7 +139,7 @@ final class ClusterRules {
     }
 
     private void roundTrips() {
-        if (vitals.peers().isEmpty() || metrics.value("etcd_server_has_leader") == 0) {
+        if (facts.peers().isEmpty() || metrics.value("etcd_server_has_leader") == 0) {
             return;
         }
         switch (current("plinth_raft_one_round_trip", "state")) {
@@ -184,7 +184,7 @@ final class ClusterRules {
                             + SafeText.of(cluster),
                     "Once all members run the new version and you need no way back, plinth ctl upgrade raises it.");
         }
-        exam.otherwise("versions", SafeText.of(vitals.version()), 0);
+        exam.otherwise("versions", SafeText.of(facts.version()), 0);
     }
 
     private String current(String metric, String label) {

@@ -59,7 +59,7 @@ final class InsightService {
 
     private final Semaphore scans = new Semaphore(CONCURRENT_MAX);
     private final Semaphore intervals = new Semaphore(CONCURRENT_MAX);
-    private final Semaphore examinations = new Semaphore(CONCURRENT_MAX);
+    private final Semaphore evaluations = new Semaphore(CONCURRENT_MAX);
 
     InsightService(ServiceContext context, @Nullable SlowCallRecord slowCalls) {
         this.slowCalls = slowCalls;
@@ -99,11 +99,11 @@ final class InsightService {
         serve(
                 request,
                 call,
-                examinations,
+                evaluations,
                 context.threads().background(),
                 (asked, _, _) ->
-                        Examination.of(
-                                vitals(),
+                        RuleEvaluation.of(
+                                facts(),
                                 slowCalls == null
                                         ? null
                                         : slowCalls.report(asked.recentSeconds())));
@@ -208,9 +208,9 @@ final class InsightService {
         return recorder.finish(MemberIds.text(state.member().memberId()), request.limit());
     }
 
-    private Vitals vitals() {
+    private MemberFacts facts() {
         LocalMember member = state.member();
-        return new Vitals(
+        return new MemberFacts(
                 MemberIds.text(member.memberId()),
                 "Plinth " + Build.OWN.version() + " as etcd " + member.serverVersion(),
                 new MetricsPage(

@@ -17,7 +17,7 @@ final class SlowCallRules {
 
     private SlowCallRules() {}
 
-    static void apply(Examination examination, SlowCallReport report) {
+    static void apply(RuleEvaluation evaluation, SlowCallReport report) {
         if (report.calls() < CALLS_MIN) {
             return;
         }
@@ -27,7 +27,7 @@ final class SlowCallRules {
                                 Amounts.seconds(report.p99Millis() / 1000),
                                 Amounts.seconds((double) report.seconds()));
         if (report.p99Millis() >= SLOW_MILLIS && !report.causes().isEmpty()) {
-            examination.found(
+            evaluation.found(
                     Severity.NOTE,
                     TOPIC,
                     report.causes().stream()
@@ -37,7 +37,7 @@ final class SlowCallRules {
                     report.causes().getFirst().remedy()
                             + " plinth ctl doctor --slow-calls has the details.");
         }
-        examination.otherwise(TOPIC, text, report.p99Millis());
+        evaluation.otherwise(TOPIC, text, report.p99Millis());
     }
 
     private static String describe(Row row) {

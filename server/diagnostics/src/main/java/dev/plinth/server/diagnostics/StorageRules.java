@@ -20,13 +20,13 @@ final class StorageRules {
     private static final double BACKUP_LAG_SECONDS_MAX = 60;
     private static final double BACKUP_CHECK_SECONDS = 5;
 
-    private final Examination exam;
+    private final RuleEvaluation exam;
     private final MetricsPage metrics;
     private final double size;
     private final double inUse;
     private final double quota;
 
-    private StorageRules(Examination exam) {
+    private StorageRules(RuleEvaluation exam) {
         this.exam = exam;
         this.metrics = exam.metrics;
         this.size = metrics.value("etcd_mvcc_db_total_size_in_bytes");
@@ -34,7 +34,7 @@ final class StorageRules {
         this.quota = metrics.value("etcd_server_quota_backend_bytes");
     }
 
-    static void apply(Examination exam) {
+    static void apply(RuleEvaluation exam) {
         StorageRules rules = new StorageRules(exam);
         rules.files();
         rules.disk();
@@ -154,7 +154,7 @@ final class StorageRules {
         double compacted = Math.max(0, metrics.value("etcd_debugging_mvcc_compact_revision"));
         double revisions = metrics.value("etcd_debugging_mvcc_current_revision") - compacted;
         double last = metrics.value("etcd_debugging_mvcc_db_compaction_last");
-        double since = last > 0 ? exam.vitals.nowSeconds() - last : exam.vitals.upSeconds();
+        double since = last > 0 ? exam.facts.nowSeconds() - last : exam.facts.upSeconds();
         // Large values fill the quota with few revisions.
         boolean isMuch =
                 revisions > REVISIONS_MAX
@@ -182,7 +182,7 @@ final class StorageRules {
             exam.found(
                     Severity.NOTE,
                     "backup",
-                    Examination.NO_BACKUP,
+                    RuleEvaluation.NO_BACKUP,
                     "Set Plinth's --backup-url, unless you save snapshots in another way.");
             return;
         }
@@ -237,12 +237,14 @@ final class StorageRules {
         String copy =
                 copied > 0
                         ? ", last full copy "
-                                + Amounts.seconds(Math.max(0, exam.vitals.nowSeconds() - copied))
+                                + Amounts.seconds(Math.max(0, exam.facts.nowSeconds() - copied))
                                 + " ago"
                         : "";
         exam.otherwise(
                 "backup",
-                isInCharge ? Amounts.seconds(lag) + " behind" + copy : Examination.BACKUP_BY_LEADER,
+                isInCharge
+                        ? Amounts.seconds(lag) + " behind" + copy
+                        : RuleEvaluation.BACKUP_BY_LEADER,
                 isInCharge ? lag : -1);
     }
 }

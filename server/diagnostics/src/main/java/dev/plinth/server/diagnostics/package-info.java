@@ -3,8 +3,8 @@
  * have.
  *
  * <p>A {@link TrafficRecorder} observes the calls of one interval; between intervals, nothing is
- * counted. {@link Examination} applies the doctor's rules. They read metrics in their text form, so
- * they also work from outside, on etcd.
+ * counted. {@link RuleEvaluation} applies the doctor's rules. They read metrics in their text form,
+ * so they also work from outside, on etcd.
  */
 @NullMarked
 package dev.plinth.server.diagnostics;

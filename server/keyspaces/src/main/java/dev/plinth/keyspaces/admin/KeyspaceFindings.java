@@ -6,7 +6,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.diagnostics.Diagnosis.Severity;
-import dev.plinth.server.diagnostics.Examination;
+import dev.plinth.server.diagnostics.RuleEvaluation;
 import dev.plinth.server.observability.SafeText;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
  */
 record KeyspaceFindings(
         KeyspaceFindings.StrayFiles strayFiles, KeptFiles keptFiles, Certificates certificates) {
-    static final String TOPIC = Examination.KEYSPACES;
+    static final String TOPIC = RuleEvaluation.KEYSPACES;
 
     private static final int NAMES_MAX = 8;
     private static final double FULL_SHARE = 0.95;

@@ -29,9 +29,9 @@ import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.clients.http.HttpResponder;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.diagnostics.Diagnosis;
-import dev.plinth.server.diagnostics.Examination;
+import dev.plinth.server.diagnostics.MemberFacts;
 import dev.plinth.server.diagnostics.MetricsPage;
-import dev.plinth.server.diagnostics.Vitals;
+import dev.plinth.server.diagnostics.RuleEvaluation;
 import dev.plinth.server.memory.Allowance;
 import dev.plinth.server.memory.MemoryShare.Kind;
 import dev.plinth.server.observability.ExpositionFormat;
@@ -93,7 +93,8 @@ class ShortageTest extends OnSmallDisks {
     private List<String> doctor() {
         String page =
                 ExpositionFormat.PROMETHEUS.write(store.replica().opened().around().metrics());
-        return Examination.of(new Vitals("1", "v", new MetricsPage(page), Map.of(), Set.of(), 1, 0))
+        return RuleEvaluation.of(
+                        new MemberFacts("1", "v", new MetricsPage(page), Map.of(), Set.of(), 1, 0))
                 .findings()
                 .stream()
                 .filter(finding -> finding.level() == Diagnosis.Severity.ERROR)

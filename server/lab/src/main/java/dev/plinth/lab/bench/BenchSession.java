@@ -104,8 +104,8 @@ final class BenchSession implements AutoCloseable {
         return clients;
     }
 
-    Waiting waiting() {
-        return new Waiting(context.console());
+    RunProgress waiting() {
+        return new RunProgress(context.console());
     }
 
     /** The pace according to {@code --rate} and {@code --open-loop}, starting now. */

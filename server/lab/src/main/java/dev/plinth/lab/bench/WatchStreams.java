@@ -84,7 +84,7 @@ final class WatchStreams implements AutoCloseable {
      * @return how long the confirmations took
      */
     Latencies create(
-            List<ByteString> keys, long startRevision, boolean withPrevious, Waiting waiting)
+            List<ByteString> keys, long startRevision, boolean withPrevious, RunProgress waiting)
             throws CallFailure, InterruptedException {
         for (int i = 0; i < keys.size(); i++) {
             WatchCreateRequest request =
@@ -126,7 +126,8 @@ final class WatchStreams implements AutoCloseable {
     }
 
     /** Waits until the expectation is met. */
-    void await(Expectation expectation, Waiting waiting) throws CallFailure, InterruptedException {
+    void await(Expectation expectation, RunProgress waiting)
+            throws CallFailure, InterruptedException {
         waiting.await(expectation.met(), expectation.counter()::sum, expectation.count());
         Status status = failure.get();
         if (status != null) {

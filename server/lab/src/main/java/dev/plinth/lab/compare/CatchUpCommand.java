@@ -21,7 +21,7 @@ import java.util.Map;
 final class CatchUpCommand extends PeerMeasurement {
     private static final double MEBI = 1 << 20;
 
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final int behind;
     private final Workload.Requests missed;
     private final int rate;
@@ -32,7 +32,7 @@ final class CatchUpCommand extends PeerMeasurement {
 
     private CatchUpCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        contest = new Contest(flags);
+        peerFlags = new PeerFlags(flags);
         behind = flags.count("behind", 1);
         missed = Follower.missedWrites(flags, "val-size");
         rate = flags.count("rate", 1);
@@ -71,11 +71,11 @@ final class CatchUpCommand extends PeerMeasurement {
     @Override
     protected void run() throws IOException, InterruptedException {
         Map<String, List<CatchUp>> results = new LinkedHashMap<>();
-        for (String name : contest.names()) {
+        for (String name : peerFlags.names()) {
             List<CatchUp> measured = new ArrayList<>();
             results.put(name, measured);
             for (int round = 0; round < rounds; round++) {
-                try (Contest.Running alone = contest.start(List.of(name), Follower.MEMBERS)) {
+                try (PeerFlags.Running alone = peerFlags.start(List.of(name), Follower.MEMBERS)) {
                     measured.add(measure(alone.peers().getFirst()));
                 }
             }

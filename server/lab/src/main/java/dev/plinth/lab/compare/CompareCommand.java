@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class CompareCommand extends PeerMeasurement {
     private final Conditions conditions;
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final List<Workload> workloads;
     private final List<Integer> clients;
     private final int connections;
@@ -48,7 +48,7 @@ final class CompareCommand extends PeerMeasurement {
     private CompareCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         conditions = Conditions.of(flags);
-        contest = new Contest(flags, conditions);
+        peerFlags = new PeerFlags(flags, conditions);
         workloads = flags.choices("workload", Workload.values(), Workload::name);
         clients = flags.counts("clients", 1, Integer.MAX_VALUE);
         connections = flags.count("conns", 1);
@@ -81,8 +81,8 @@ final class CompareCommand extends PeerMeasurement {
                                 For small containers with TLS, add: --tls --val-size 4096 --cpu-limit 0.5\
                                 """)
                         .flags(
-                                Contest.PEER.required(),
-                                Contest.DIR,
+                                PeerFlags.PEER.required(),
+                                PeerFlags.DIR,
                                 Flag.texts("workload", "PUT", "What clients do: " + workloads()),
                                 Flag.counts("clients", "1,64", "Numbers of concurrent clients"),
                                 Flag.count(
@@ -134,7 +134,7 @@ final class CompareCommand extends PeerMeasurement {
         if (isCold || isFresh) {
             measureAll(tables, this::measureAlone);
         } else {
-            try (Contest.Running running = contest.start(members)) {
+            try (PeerFlags.Running running = peerFlags.start(members)) {
                 measureAll(tables, runner -> measureSideBySide(running.peers(), runner));
             }
         }
@@ -205,11 +205,11 @@ final class CompareCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         Map<String, List<ThroughputRound>> results = new LinkedHashMap<>();
         for (int round = 1; round <= rounds; round++) {
-            for (String name : contest.names()) {
+            for (String name : peerFlags.names()) {
                 if (!isCold) {
                     progress(runner, name + " starts and warms up");
                 }
-                try (Contest.Running alone = contest.start(List.of(name), members)) {
+                try (PeerFlags.Running alone = peerFlags.start(List.of(name), members)) {
                     PeerCluster peer = alone.peers().getFirst();
                     long calls = isCold ? prepareCold(runner, peer) : runner.warmUp(peer);
                     measure(runner, round, peer, calls, results);
@@ -224,10 +224,10 @@ final class CompareCommand extends PeerMeasurement {
         Map<String, List<FirstRequests>> results = new LinkedHashMap<>();
         // Round 0 is not counted: this process makes its own first requests then.
         for (int round = 0; round <= rounds; round++) {
-            for (String name : contest.names()) {
+            for (String name : peerFlags.names()) {
                 progress("first requests, round " + round + " of " + rounds + ", " + name);
                 long start = System.nanoTime();
-                try (Contest.Running alone = contest.start(List.of(name), members)) {
+                try (PeerFlags.Running alone = peerFlags.start(List.of(name), members)) {
                     double startMillis = (System.nanoTime() - start) / 1e6;
                     String endpoint = alone.peers().getFirst().leader();
                     FirstRequests measured = FirstRequests.of(endpoint, startMillis);

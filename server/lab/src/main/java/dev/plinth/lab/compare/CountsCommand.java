@@ -29,7 +29,7 @@ final class CountsCommand extends PeerMeasurement {
     private record Limit(String flag, Figure<PutCounts> figure, double max) {}
 
     private final Conditions conditions;
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final int puts;
     private final boolean printsSites;
     private final List<Limit> limits = new ArrayList<>();
@@ -37,10 +37,10 @@ final class CountsCommand extends PeerMeasurement {
     private CountsCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         conditions = new Conditions(flags.isOn("tls"), 0, 0, Duration.ZERO);
-        contest = new Contest(flags, conditions);
-        contest.addUnlessGiven("--election-timeout", ELECTION_MILLIS);
-        contest.addUnlessGiven("--backend-batch-limit", PutCounts.PUTS_PER_FLUSH);
-        contest.addUnlessGiven("--backend-batch-interval", "1h");
+        peerFlags = new PeerFlags(flags, conditions);
+        peerFlags.addUnlessGiven("--election-timeout", ELECTION_MILLIS);
+        peerFlags.addUnlessGiven("--backend-batch-limit", PutCounts.PUTS_PER_FLUSH);
+        peerFlags.addUnlessGiven("--backend-batch-interval", "1h");
         puts = flags.count("puts", 1);
         printsSites = flags.isOn("sites");
         addLimit(flags, "max-copies", PutCounts.COPIES);
@@ -80,8 +80,8 @@ final class CountsCommand extends PeerMeasurement {
                                   plinth bench counts --peer 'plinth=./plinth server' --sites\
                                 """)
                         .flags(
-                                Contest.PEER.required(),
-                                Contest.DIR,
+                                PeerFlags.PEER.required(),
+                                PeerFlags.DIR,
                                 Flag.bool("tls", "Use mutual TLS for clients and peers"),
                                 Flag.count("puts", 600, "Puts for each count"),
                                 Flag.bool("sites", "List the methods or threads behind each count"),
@@ -98,10 +98,10 @@ final class CountsCommand extends PeerMeasurement {
     protected void run() throws IOException, InterruptedException, ToolFailure {
         Map<String, List<PutCounts>> results = new LinkedHashMap<>();
         try (Counters counters = new Counters(System.getenv().getOrDefault(JAVA_OPTIONS, ""))) {
-            contest.setVariable(JAVA_OPTIONS, counters.javaOption());
-            for (String name : contest.names()) {
+            peerFlags.setVariable(JAVA_OPTIONS, counters.javaOption());
+            for (String name : peerFlags.names()) {
                 progress(name + " starts");
-                try (Contest.Running running = contest.start(List.of(name), MEMBERS)) {
+                try (PeerFlags.Running running = peerFlags.start(List.of(name), MEMBERS)) {
                     progress(name + " is counted");
                     results.put(name, List.of(PutCounts.of(running.peer(name), counters, puts)));
                 } catch (EtcdException e) {

@@ -27,15 +27,15 @@ final class CtlCommand extends PeerMeasurement {
     private static final String VALUE = "hello";
 
     private final Conditions conditions;
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final Map<String, String> clients;
     private final int rounds;
 
     private CtlCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         conditions = new Conditions(flags.isOn("tls"), 0, 0, Duration.ZERO);
-        contest = new Contest(flags, conditions);
-        clients = Contest.commands(flags, CLIENT);
+        peerFlags = new PeerFlags(flags, conditions);
+        clients = PeerFlags.commands(flags, CLIENT);
         rounds = flags.count("rounds", 1);
     }
 
@@ -51,9 +51,9 @@ final class CtlCommand extends PeerMeasurement {
                                   plinth bench ctl --peer etcd=/usr/bin/etcd --client etcdctl=/usr/bin/etcdctl --client 'plinth=./plinth ctl'\
                                 """)
                         .flags(
-                                Contest.PEER.required(),
+                                PeerFlags.PEER.required(),
                                 CLIENT.required(),
-                                Contest.DIR,
+                                PeerFlags.DIR,
                                 Flag.bool("tls", "Use mutual TLS"),
                                 Flag.count("rounds", 21, "Measured gets of each client"));
         return runs(command, console, CtlCommand::new);
@@ -61,9 +61,9 @@ final class CtlCommand extends PeerMeasurement {
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        for (String name : contest.names()) {
+        for (String name : peerFlags.names()) {
             progress(name + " starts");
-            try (Contest.Running running = contest.start(List.of(name), 1)) {
+            try (PeerFlags.Running running = peerFlags.start(List.of(name), 1)) {
                 String title = "ctl get from " + name + conditions.title();
                 print(title + ", " + rounds + " rounds", FIGURES, measure(running.peer(name)));
             }

@@ -29,7 +29,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     private static final int WARM_UP_CLIENTS = 64;
     private static final int CONNECTIONS = 4;
 
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final List<Cause> causes;
     private final Workload.Requests data;
     private final int history;
@@ -45,7 +45,7 @@ final class DisturbanceCommand extends PeerMeasurement {
 
     private DisturbanceCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        contest = new Contest(flags);
+        peerFlags = new PeerFlags(flags);
         causes = flags.choices("case", Cause.values(), PeerMeasurement::word);
         data = Workload.Requests.of(flags.count("keys", 1), flags.count("val-size", 0));
         history = flags.count("history", 1);
@@ -110,7 +110,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     }
 
     private void measureMaintenance(List<Cause> shown) throws IOException, InterruptedException {
-        try (Contest.Running running = contest.start(1)) {
+        try (PeerFlags.Running running = peerFlags.start(1)) {
             for (PeerCluster peer : running.peers()) {
                 warmUp(peer);
                 try (ClosedLoop loop = new ClosedLoop(peer.leader(), CONNECTIONS)) {
@@ -183,7 +183,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     }
 
     private void measureCatchUp() throws IOException, InterruptedException {
-        try (Contest.Running running = contest.start(Follower.MEMBERS)) {
+        try (PeerFlags.Running running = peerFlags.start(Follower.MEMBERS)) {
             for (PeerCluster peer : running.peers()) {
                 warmUp(peer);
             }

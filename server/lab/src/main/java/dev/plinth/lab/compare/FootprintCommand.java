@@ -30,7 +30,7 @@ final class FootprintCommand extends PeerMeasurement {
     private static final double MEGA = 1e6;
     private static final double MEBI = 1 << 20;
 
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final int keys;
     private final int valueSize;
     private final int clients;
@@ -42,7 +42,7 @@ final class FootprintCommand extends PeerMeasurement {
 
     private FootprintCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        contest = new Contest(flags);
+        peerFlags = new PeerFlags(flags);
         keys = flags.count("keys", 1);
         valueSize = flags.count("val-size", 0);
         clients = flags.count("clients", 1);
@@ -102,7 +102,7 @@ final class FootprintCommand extends PeerMeasurement {
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        try (Contest.Running running = contest.start(1)) {
+        try (PeerFlags.Running running = peerFlags.start(1)) {
             List<Measured> all = new ArrayList<>();
             for (PeerCluster peer : running.peers()) {
                 all.add(new Measured(peer.members().getFirst(), new ArrayList<>()));

@@ -39,7 +39,7 @@ final class GoClientCommand extends PeerMeasurement {
     private static final int SINCE_SECONDS_MAX = 600;
 
     private final Conditions conditions;
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final GoLoad load;
     private final List<Case> cases;
     private final int members;
@@ -75,9 +75,9 @@ final class GoClientCommand extends PeerMeasurement {
     private GoClientCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         conditions = Conditions.of(flags);
-        contest = new Contest(flags, conditions);
-        contest.addUnlessGiven("--quota-backend-bytes", QUOTA_BYTES);
-        contest.addUnlessGiven("--snapshot-count", SNAPSHOT_COUNT);
+        peerFlags = new PeerFlags(flags, conditions);
+        peerFlags.addUnlessGiven("--quota-backend-bytes", QUOTA_BYTES);
+        peerFlags.addUnlessGiven("--snapshot-count", SNAPSHOT_COUNT);
         load = GoLoad.of(flags, flags.count("val-size", 0));
         cases = flags.choices("case", Case.values(), PeerMeasurement::word);
         members = flags.count("members", 1);
@@ -172,7 +172,7 @@ final class GoClientCommand extends PeerMeasurement {
         /** Prints the run in which all peers have just been measured. */
         ComparisonTable<T> finishRun(String titleEnd) {
             Map<String, List<T>> inOrder = new LinkedHashMap<>();
-            contest.names().forEach(name -> inOrder.put(name, current.remove(name)));
+            peerFlags.names().forEach(name -> inOrder.put(name, current.remove(name)));
             finished.add(print(title(rounds + " rounds" + titleEnd), figures, inOrder));
             return finished.getLast();
         }
@@ -221,7 +221,7 @@ final class GoClientCommand extends PeerMeasurement {
 
     private void measureTogether(List<Measurement<?>> measurements)
             throws IOException, InterruptedException {
-        try (Contest.Running running = contest.start(members)) {
+        try (PeerFlags.Running running = peerFlags.start(members)) {
             prepare(running.peers());
             for (Measurement<?> each : measurements) {
                 each.measure(running.peers());
@@ -235,9 +235,9 @@ final class GoClientCommand extends PeerMeasurement {
         for (int run = 1; run <= runs; run++) {
             String which = "run " + run + " of " + runs;
             // No server always comes first, or always finds what another left to the disk.
-            for (String name : run % 2 == 1 ? contest.names() : contest.names().reversed()) {
+            for (String name : run % 2 == 1 ? peerFlags.names() : peerFlags.names().reversed()) {
                 progress(which + ": " + name + " starts");
-                try (Contest.Running running = contest.start(List.of(name), members)) {
+                try (PeerFlags.Running running = peerFlags.start(List.of(name), members)) {
                     prepare(running.peers());
                     for (Measurement<?> each : measurements) {
                         each.measure(running.peers());
@@ -294,7 +294,7 @@ final class GoClientCommand extends PeerMeasurement {
     private GoLoad.Round round(PeerCluster peer, Case with, int sinceSeconds)
             throws IOException, InterruptedException {
         GoLoad.Round round = load.measure(peer, with, seconds);
-        if (doctor != null && peer.name().equals(contest.names().getLast())) {
+        if (doctor != null && peer.name().equals(peerFlags.names().getLast())) {
             int since = Math.clamp(sinceSeconds, SINCE_SECONDS_MIN, SINCE_SECONDS_MAX);
             String[] request = {"doctor", "--slow-calls", "--since=" + since + "s"};
             try {

@@ -22,13 +22,13 @@ final class IdleCommand extends PeerMeasurement {
                     new Figure<>("resident, MB", Resident::total),
                     new Figure<>("anonymous, MB", Resident::anonymous));
 
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final int rounds;
     private final int seconds;
 
     private IdleCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        contest = new Contest(flags);
+        peerFlags = new PeerFlags(flags);
         rounds = flags.count("rounds", 1);
         seconds = flags.count("seconds", 0);
     }
@@ -54,7 +54,7 @@ final class IdleCommand extends PeerMeasurement {
         Map<String, List<Resident>> results = new LinkedHashMap<>();
         for (int round = 1; round <= rounds; round++) {
             progress("round " + round + " of " + rounds);
-            try (Contest.Running running = contest.start(1)) {
+            try (PeerFlags.Running running = peerFlags.start(1)) {
                 runFor(Duration.ofSeconds(seconds));
                 for (PeerCluster peer : running.peers()) {
                     results.computeIfAbsent(peer.name(), _ -> new ArrayList<>())

@@ -35,7 +35,7 @@ final class KubernetesCommand extends PeerMeasurement {
     private static final Bytes NAMESPACE = Bytes.of("plinth-bench");
 
     /** The servers to start. It has none if {@link #running} is the target. */
-    private final Contest contest;
+    private final PeerFlags peerFlags;
 
     private final @Nullable RunningCluster running;
     private final Conditions conditions;
@@ -49,7 +49,7 @@ final class KubernetesCommand extends PeerMeasurement {
         super(console);
         requireOneTarget(flags);
         conditions = Conditions.of(flags);
-        contest = new Contest(flags, conditions);
+        peerFlags = new PeerFlags(flags, conditions);
         running = isGiven(RunningCluster.ENDPOINTS, flags) ? new RunningCluster(flags) : null;
         nodes = flags.count("nodes", 1);
         watchers = flags.count("watchers", 0);
@@ -63,12 +63,12 @@ final class KubernetesCommand extends PeerMeasurement {
     }
 
     private static void requireOneTarget(ParsedFlags flags) throws CommandFailure {
-        boolean startsPeers = isGiven(Contest.PEER, flags);
+        boolean startsPeers = isGiven(PeerFlags.PEER, flags);
         if (startsPeers == isGiven(RunningCluster.ENDPOINTS, flags)) {
             throw new CommandFailure(
                     "either --peer or --endpoints is needed: servers to start, or a running cluster");
         }
-        if (!startsPeers && isGiven(Contest.DIR, flags)) {
+        if (!startsPeers && isGiven(PeerFlags.DIR, flags)) {
             throw new CommandFailure("--dir needs --peer");
         }
         for (Flag flag : Conditions.flags(true)) {
@@ -106,7 +106,7 @@ final class KubernetesCommand extends PeerMeasurement {
                                   plinth bench kubernetes --nodes 5000 --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'
                                   plinth bench kubernetes --nodes 1000 --endpoints 10.0.0.1:2379,10.0.0.2:2379\
                                 """)
-                        .flags(Contest.PEER, Contest.DIR, RunningCluster.ENDPOINTS)
+                        .flags(PeerFlags.PEER, PeerFlags.DIR, RunningCluster.ENDPOINTS)
                         .flags(RunningCluster.TLS.toArray(Flag[]::new))
                         .flags(Conditions.flags(true))
                         .flags(
@@ -143,7 +143,7 @@ final class KubernetesCommand extends PeerMeasurement {
 
     private void measurePeers() throws IOException, InterruptedException {
         List<Measured> all = new ArrayList<>();
-        try (Contest.Running started = contest.start(members)) {
+        try (PeerFlags.Running started = peerFlags.start(members)) {
             try {
                 for (PeerCluster peer : started.peers()) {
                     ClusterLoad load = load(() -> connect(peer));

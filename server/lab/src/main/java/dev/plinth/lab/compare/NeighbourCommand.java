@@ -72,7 +72,7 @@ final class NeighbourCommand extends PeerMeasurement {
     }
 
     private final Conditions conditions;
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final GoLoad load;
     private final List<Hog> hogs;
     private final int members;
@@ -83,8 +83,8 @@ final class NeighbourCommand extends PeerMeasurement {
     private NeighbourCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         conditions = Conditions.of(flags);
-        contest = new Contest(flags, conditions);
-        contest.addUnlessGiven("--quota-backend-bytes", QUOTA_BYTES);
+        peerFlags = new PeerFlags(flags, conditions);
+        peerFlags.addUnlessGiven("--quota-backend-bytes", QUOTA_BYTES);
         load = GoLoad.of(flags, 4096);
         hogs = flags.choices("hog", Hog.values(), PeerMeasurement::word);
         members = flags.count("members", 1);
@@ -120,9 +120,9 @@ final class NeighbourCommand extends PeerMeasurement {
         for (Hog hog : hogs) {
             Map<String, List<Round>> results = new LinkedHashMap<>();
             for (int round = 1; round <= rounds; round++) {
-                for (String name : contest.names()) {
+                for (String name : peerFlags.names()) {
                     progress(hog.title + ": round " + round + " of " + rounds + ", " + name);
-                    try (Contest.Running running = contest.start(List.of(name), members)) {
+                    try (PeerFlags.Running running = peerFlags.start(List.of(name), members)) {
                         results.computeIfAbsent(name, _ -> new ArrayList<>())
                                 .add(measure(running.peer(name), hog));
                     }

@@ -7,7 +7,7 @@ import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.conditions.DelayedLinks;
 import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.conditions.ResourceLimits;
-import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.ProcessReaper;
 import dev.plinth.server.sockets.FreePorts;
 import dev.plinth.tools.cluster.Folders;
 import io.netty.handler.ssl.SslContext;
@@ -36,7 +36,7 @@ public final class PeerCluster implements AutoCloseable {
     private final Path logs;
     private final Path folder;
     private final Conditions conditions;
-    private final ProcessGuardian guardian;
+    private final ProcessReaper reaper;
     private boolean hasOwnHosts;
     private List<String> command = List.of();
     private @Nullable DelayedLinks links;
@@ -45,7 +45,7 @@ public final class PeerCluster implements AutoCloseable {
 
     private PeerCluster(String name, FreePorts ports, Path logs, Path folder, Conditions conditions)
             throws IOException {
-        this.guardian = new ProcessGuardian();
+        this.reaper = new ProcessReaper();
         this.folder = folder;
         this.conditions = conditions;
         this.name = name;
@@ -135,7 +135,7 @@ public final class PeerCluster implements AutoCloseable {
                         clientPort,
                         advertised,
                         clientTls,
-                        guardian));
+                        reaper));
         limits.add(
                 ResourceLimits.create(
                         ResourceLimits.MOUNT, conditions, ResourceLimits.deviceOf(folder)));
@@ -298,7 +298,7 @@ public final class PeerCluster implements AutoCloseable {
     @Override
     public void close() throws IOException {
         stop();
-        guardian.close();
+        reaper.close();
         if (links != null) {
             links.close();
         }

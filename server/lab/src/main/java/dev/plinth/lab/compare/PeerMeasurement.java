@@ -39,7 +39,7 @@ public abstract class PeerMeasurement {
         String peers = " --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'";
         return new Command(name, summary)
                 .describe(help + "\nExample:\n  plinth bench " + name + peers)
-                .flags(Contest.PEER.required(), Contest.DIR);
+                .flags(PeerFlags.PEER.required(), PeerFlags.DIR);
     }
 
     /** Lets a command run a measurement. The exit code is 1 after an I/O error. */

@@ -1,7 +1,7 @@
 package dev.plinth.lab.compare;
 
 import dev.plinth.lab.conditions.ResourceLimits;
-import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.ProcessReaper;
 import dev.plinth.tools.cluster.MemberProcess;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.DiskFile;
@@ -44,7 +44,7 @@ public final class PeerProcess extends MemberProcess {
     private final Path deviceStatistics;
     private final int advertisedPeerPort;
     private final @Nullable SslContext clientTls;
-    private final ProcessGuardian guardian;
+    private final ProcessReaper reaper;
 
     /**
      * Creates a member that does not run yet.
@@ -53,7 +53,7 @@ public final class PeerProcess extends MemberProcess {
      * @param number 1 for its first member
      * @param advertisedPeerPort the port that the other members dial
      * @param clientTls how to connect to it; null for plain text
-     * @param guardian ends the member if the benchmark is killed
+     * @param reaper ends the member if the benchmark is killed
      */
     PeerProcess(
             String name,
@@ -64,7 +64,7 @@ public final class PeerProcess extends MemberProcess {
             int clientPort,
             int advertisedPeerPort,
             @Nullable SslContext clientTls,
-            ProcessGuardian guardian)
+            ProcessReaper reaper)
             throws IOException {
         super(
                 name + number,
@@ -76,12 +76,12 @@ public final class PeerProcess extends MemberProcess {
         this.deviceStatistics = ResourceLimits.deviceOf(folder).resolve("stat");
         this.advertisedPeerPort = advertisedPeerPort;
         this.clientTls = clientTls;
-        this.guardian = guardian;
+        this.reaper = reaper;
     }
 
     @Override
     protected Process launch(ProcessBuilder builder) throws IOException {
-        return guardian.start(builder);
+        return reaper.start(builder);
     }
 
     @Override

@@ -51,7 +51,7 @@ final class ReplicaCommand extends PeerMeasurement {
     }
 
     private final Workload.Requests requests = Workload.Requests.of(KEYS, PacedPuts.VALUE_BYTES);
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final int watchers;
     private final int rate;
     private final int rounds;
@@ -60,7 +60,7 @@ final class ReplicaCommand extends PeerMeasurement {
 
     private ReplicaCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        contest = new Contest(flags);
+        peerFlags = new PeerFlags(flags);
         watchers = flags.count("watchers", KEYS);
         rate = flags.count("rate", 1);
         rounds = flags.count("rounds", 1);
@@ -81,8 +81,8 @@ final class ReplicaCommand extends PeerMeasurement {
                                   plinth bench replica --peer 'plinth=./plinth server'\
                                 """)
                         .flags(
-                                Contest.PEER.required(),
-                                Contest.DIR,
+                                PeerFlags.PEER.required(),
+                                PeerFlags.DIR,
                                 Flag.count(
                                         "watchers",
                                         10_000,
@@ -96,8 +96,8 @@ final class ReplicaCommand extends PeerMeasurement {
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        for (String name : contest.names()) {
-            try (Contest.Running running = contest.start(List.of(name), VOTERS)) {
+        for (String name : peerFlags.names()) {
+            try (PeerFlags.Running running = peerFlags.start(List.of(name), VOTERS)) {
                 measure(running.peer(name));
             }
         }

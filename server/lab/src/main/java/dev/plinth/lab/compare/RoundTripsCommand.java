@@ -34,7 +34,7 @@ final class RoundTripsCommand extends PeerMeasurement {
     private record Sample(String line, double trips) {}
 
     private final Conditions conditions;
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final int members;
     private final int calls;
     private final boolean isAtReplica;
@@ -46,9 +46,9 @@ final class RoundTripsCommand extends PeerMeasurement {
             throw new CommandFailure("--round-trip must be between 1ms and 500ms");
         }
         conditions = new Conditions(false, 0, 0, roundTrip);
-        contest = new Contest(flags, conditions);
-        contest.addUnlessGiven("--heartbeat-interval", HEARTBEAT_MILLIS);
-        contest.addUnlessGiven("--election-timeout", ELECTION_MILLIS);
+        peerFlags = new PeerFlags(flags, conditions);
+        peerFlags.addUnlessGiven("--heartbeat-interval", HEARTBEAT_MILLIS);
+        peerFlags.addUnlessGiven("--election-timeout", ELECTION_MILLIS);
         members = flags.count("members", 2);
         calls = flags.count("calls", 1);
         isAtReplica = flags.isOn("replica");
@@ -80,7 +80,7 @@ final class RoundTripsCommand extends PeerMeasurement {
     protected void run() throws IOException, InterruptedException {
         Map<String, List<Sample>> samples = new LinkedHashMap<>();
         progress("starting the clusters");
-        try (Contest.Running running = contest.start(members);
+        try (PeerFlags.Running running = peerFlags.start(members);
                 ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             Map<String, Future<List<Sample>>> measured = new LinkedHashMap<>();
             for (PeerCluster peer : running.peers()) {

@@ -79,7 +79,7 @@ final class ScaleCommand extends PeerMeasurement {
                         new Figure<>("resident, MB", each -> each.memory.total()));
     }
 
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final Workload.Requests few;
     private final Workload.Requests many;
     private final boolean isScattered;
@@ -108,13 +108,13 @@ final class ScaleCommand extends PeerMeasurement {
         intervals = flags.count("intervals", 1);
         otherDisk = flags.path("new-member-dir");
         long quota = many.keySpace() * (BYTES_PER_KEY + 2L * valueSize) + SPARE_BYTES;
-        contest = new Contest(flags);
-        contest.addUnlessGiven(
+        peerFlags = new PeerFlags(flags);
+        peerFlags.addUnlessGiven(
                 "--quota-backend-bytes",
                 quota + (cases.contains(Case.CHURN) ? 2 * churnBytes() : 0));
         if (cases.contains(Case.NEW_MEMBER)) {
             // It refuses changes of a cluster whose members have only just connected.
-            contest.addUnlessGiven("--strict-reconfig-check", 0);
+            peerFlags.addUnlessGiven("--strict-reconfig-check", 0);
         }
         isScattered = flags.isOn("scattered");
         clients = flags.count("clients", 1);
@@ -193,7 +193,7 @@ final class ScaleCommand extends PeerMeasurement {
     }
 
     private void measureOneMember() throws IOException, InterruptedException {
-        try (Contest.Running large = contest.start(1)) {
+        try (PeerFlags.Running large = peerFlags.start(1)) {
             requireSpace(large, bytesOf(many) + bytesOf(few));
             for (PeerCluster peer : large.peers()) {
                 load(peer.name(), peer.leader(), many);
@@ -214,8 +214,8 @@ final class ScaleCommand extends PeerMeasurement {
         }
     }
 
-    private void compareSizes(Contest.Running large) throws IOException, InterruptedException {
-        try (Contest.Running small = contest.start(1)) {
+    private void compareSizes(PeerFlags.Running large) throws IOException, InterruptedException {
+        try (PeerFlags.Running small = peerFlags.start(1)) {
             for (PeerCluster peer : small.peers()) {
                 load(peer.name(), peer.leader(), few);
             }
@@ -244,8 +244,8 @@ final class ScaleCommand extends PeerMeasurement {
 
     private void measureNewMembers() throws IOException, InterruptedException {
         Map<String, List<NewMember.Round>> results = new LinkedHashMap<>();
-        for (String name : contest.names()) {
-            try (Contest.Running alone = contest.start(List.of(name), Follower.MEMBERS)) {
+        for (String name : peerFlags.names()) {
+            try (PeerFlags.Running alone = peerFlags.start(List.of(name), Follower.MEMBERS)) {
                 requireSpace(alone, Follower.MEMBERS * bytesOf(many));
                 Path folder =
                         Files.createTempDirectory(
@@ -269,8 +269,8 @@ final class ScaleCommand extends PeerMeasurement {
     }
 
     private void measureChurn() throws IOException, InterruptedException {
-        for (String name : contest.names()) {
-            try (Contest.Running alone = contest.start(List.of(name), 1)) {
+        for (String name : peerFlags.names()) {
+            try (PeerFlags.Running alone = peerFlags.start(List.of(name), 1)) {
                 requireSpace(alone, churnBytes());
                 print(
                         String.format(
@@ -306,7 +306,7 @@ final class ScaleCommand extends PeerMeasurement {
     }
 
     /** Fails now rather than after a long load. */
-    private static void requireSpace(Contest.Running running, long bytesPerPeer)
+    private static void requireSpace(PeerFlags.Running running, long bytesPerPeer)
             throws IOException {
         // Pages are about four fifths full.
         long needed = running.peers().size() * bytesPerPeer * 5 / 4;
@@ -323,7 +323,7 @@ final class ScaleCommand extends PeerMeasurement {
         }
     }
 
-    private void timeStarts(String title, int count, boolean isKilled, Contest.Running running)
+    private void timeStarts(String title, int count, boolean isKilled, PeerFlags.Running running)
             throws IOException, InterruptedException {
         if (count > 0) {
             print(
@@ -341,7 +341,7 @@ final class ScaleCommand extends PeerMeasurement {
         }
     }
 
-    private void compare(Workload workload, Contest.Running small, Contest.Running large)
+    private void compare(Workload workload, PeerFlags.Running small, PeerFlags.Running large)
             throws IOException, InterruptedException {
         for (PeerCluster peer : large.peers()) {
             progress(workload + ": " + peer.name() + " warms up");

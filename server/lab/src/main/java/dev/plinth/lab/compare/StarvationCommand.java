@@ -17,7 +17,7 @@ import java.util.Map;
 
 /** Measures how late watch events arrive while other clients list all keys over and over. */
 final class StarvationCommand extends PeerMeasurement {
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final int keys;
     private final int valueSize;
     private final int lists;
@@ -28,7 +28,7 @@ final class StarvationCommand extends PeerMeasurement {
 
     private StarvationCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        contest = new Contest(flags);
+        peerFlags = new PeerFlags(flags);
         keys = flags.count("keys", 1);
         valueSize = flags.count("val-size", 0);
         lists = flags.count("lists", 0);
@@ -63,7 +63,7 @@ final class StarvationCommand extends PeerMeasurement {
     @Override
     protected void run() throws IOException, InterruptedException {
         Map<String, List<Starvation>> results = new LinkedHashMap<>();
-        try (Contest.Running running = contest.start(1)) {
+        try (PeerFlags.Running running = peerFlags.start(1)) {
             // Store the keys that the lists will return.
             for (PeerCluster peer : running.peers()) {
                 try (ClosedLoop loop = new ClosedLoop(peer.leader(), 16)) {

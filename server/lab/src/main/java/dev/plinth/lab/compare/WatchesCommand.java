@@ -49,7 +49,7 @@ final class WatchesCommand extends PeerMeasurement {
         long deliver(WatchFanOut watchers) throws IOException, InterruptedException;
     }
 
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final List<Case> cases;
     private final int watchers;
     private final int puts;
@@ -63,7 +63,7 @@ final class WatchesCommand extends PeerMeasurement {
 
     private WatchesCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        contest = new Contest(flags);
+        peerFlags = new PeerFlags(flags);
         cases = flags.choices("case", Case.values(), PeerMeasurement::word);
         watchers = flags.count("watchers", 1);
         puts = flags.count("puts", 1);
@@ -106,7 +106,7 @@ final class WatchesCommand extends PeerMeasurement {
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        try (Contest.Running running = contest.start(1)) {
+        try (PeerFlags.Running running = peerFlags.start(1)) {
             for (Case each : cases) {
                 switch (each) {
                     case ONE_KEY -> oneKey(running.peers());

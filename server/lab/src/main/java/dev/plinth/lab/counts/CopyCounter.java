@@ -58,7 +58,7 @@ public final class CopyCounter {
     public static void copies(@Nullable Object base, long offset, long length) {
         long marked = markedBytes(base, offset, offset + length);
         if (marked > 0) {
-            BYTES_BY_SITE.merge(Sites.of(callers()), marked, Long::sum);
+            BYTES_BY_SITE.merge(CallSites.of(callers()), marked, Long::sum);
         }
     }
 

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 /** Counts the copies and the objects of JVMs that were started with {@link #javaOption}. */
 public final class Counters implements AutoCloseable {
     private static final List<Class<?>> AGENT =
-            List.of(CountingAgent.class, CopyCalls.class, CopyCounter.class, Sites.class);
+            List.of(CountingAgent.class, CopyCalls.class, CopyCounter.class, CallSites.class);
 
     private static final String ONLY_ONCE = "preparing code";
 
@@ -143,7 +143,9 @@ public final class Counters implements AutoCloseable {
                         .map(RecordedFrame::getMethod)
                         .map(method -> method.getType().getName() + "." + method.getName())
                         .toList();
-        return methods.stream().anyMatch(Counters::preparesCode) ? ONLY_ONCE : Sites.of(methods);
+        return methods.stream().anyMatch(Counters::preparesCode)
+                ? ONLY_ONCE
+                : CallSites.of(methods);
     }
 
     /** One class that is loaded during a count would add thousands of objects. */

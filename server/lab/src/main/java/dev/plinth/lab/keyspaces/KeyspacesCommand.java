@@ -6,8 +6,8 @@ import dev.plinth.cli.Console;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.keyspaces.catalog.Catalog;
-import dev.plinth.lab.compare.Contest;
 import dev.plinth.lab.compare.PeerCluster;
+import dev.plinth.lab.compare.PeerFlags;
 import dev.plinth.lab.compare.PeerMeasurement;
 import dev.plinth.lab.compare.PeerProcess;
 import dev.plinth.lab.load.ClosedLoop;
@@ -48,7 +48,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
     private record Reference(String name, Usage idle, Usage loaded) {}
 
     private final Console console;
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final List<Case> cases;
     private final String server;
     private final int keyspaces;
@@ -65,13 +65,13 @@ public final class KeyspacesCommand extends PeerMeasurement {
     private KeyspacesCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         this.console = console;
-        contest = new Contest(flags);
-        contest.separateHosts();
-        if (contest.names().size() > 2) {
+        peerFlags = new PeerFlags(flags);
+        peerFlags.separateHosts();
+        if (peerFlags.names().size() > 2) {
             throw new CommandFailure(
                     "give at most two --peer: the server to compare with, then Plinth");
         }
-        server = contest.names().getLast();
+        server = peerFlags.names().getLast();
         cases = flags.choices("case", Case.values(), PeerMeasurement::word);
         // The case neighbour needs one more.
         keyspaces = flags.count("keyspaces", 1, Catalog.KEYSPACES_MAX - 1);
@@ -141,11 +141,11 @@ public final class KeyspacesCommand extends PeerMeasurement {
     @Override
     protected void run() throws IOException, InterruptedException {
         Reference reference =
-                contest.names().size() > 1 && has(Case.IDLE, Case.LOAD)
-                        ? measureClusters(contest.names().getFirst())
+                peerFlags.names().size() > 1 && has(Case.IDLE, Case.LOAD)
+                        ? measureClusters(peerFlags.names().getFirst())
                         : new Reference("", UNKNOWN, UNKNOWN);
         progress("starting " + server);
-        try (Contest.Running running = contest.start(List.of(server), MEMBERS);
+        try (PeerFlags.Running running = peerFlags.start(List.of(server), MEMBERS);
                 SharedCluster cluster = new SharedCluster(running.peers().getFirst())) {
             if (has(Case.CREATE, Case.IDLE, Case.LOAD, Case.CONNECTIONS, Case.NEIGHBOUR)) {
                 measureKeyspaces(running.peers(), cluster, reference);
@@ -165,12 +165,12 @@ public final class KeyspacesCommand extends PeerMeasurement {
 
     /** They run before the keyspaces, so that neither takes CPU time from the other. */
     private Reference measureClusters(String name) throws IOException, InterruptedException {
-        List<Contest.Running> started = new ArrayList<>();
+        List<PeerFlags.Running> started = new ArrayList<>();
         List<PeerCluster> all = new ArrayList<>();
         try {
             try (WorkProgress count = begin("starting " + clusters + " clusters of " + name)) {
                 while (all.size() < clusters) {
-                    started.add(contest.start(List.of(name), MEMBERS));
+                    started.add(peerFlags.start(List.of(name), MEMBERS));
                     all.addAll(started.getLast().peers());
                     count.update(all.size(), clusters);
                 }
@@ -183,7 +183,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
         } finally {
             // An orderly stop would take seconds for each cluster.
             all.forEach(each -> each.members().forEach(PeerProcess::kill));
-            for (Contest.Running each : started) {
+            for (PeerFlags.Running each : started) {
                 each.close();
             }
         }

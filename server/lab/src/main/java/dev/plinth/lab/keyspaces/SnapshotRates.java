@@ -1,6 +1,6 @@
 package dev.plinth.lab.keyspaces;
 
-import dev.plinth.lab.compare.Contest;
+import dev.plinth.lab.compare.PeerFlags;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.Workload.Requests;
 import java.io.IOException;
@@ -22,7 +22,7 @@ record SnapshotRates(String ctl, int megabytes) {
     private static final int ROUNDS = 2;
 
     /** Fills the main store and the newest keyspace. */
-    Report measure(Contest.Running running, SharedCluster cluster)
+    Report measure(PeerFlags.Running running, SharedCluster cluster)
             throws IOException, InterruptedException {
         Requests data =
                 Requests.of(megabytes * VALUES_PER_MEGABYTE, 1_000_000 / VALUES_PER_MEGABYTE);

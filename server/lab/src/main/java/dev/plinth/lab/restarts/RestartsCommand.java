@@ -5,9 +5,9 @@ import dev.plinth.cli.CommandFailure;
 import dev.plinth.cli.Console;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
-import dev.plinth.lab.compare.Contest;
 import dev.plinth.lab.compare.GoLoad;
 import dev.plinth.lab.compare.PeerCluster;
+import dev.plinth.lab.compare.PeerFlags;
 import dev.plinth.lab.compare.PeerMeasurement;
 import dev.plinth.lab.compare.PeerProcess;
 import dev.plinth.lab.conditions.Conditions;
@@ -69,7 +69,7 @@ public final class RestartsCommand extends PeerMeasurement {
     }
 
     private final Conditions conditions;
-    private final Contest contest;
+    private final PeerFlags peerFlags;
     private final GoLoad load;
     private final List<Integer> sizes;
     private final List<Way> ways;
@@ -81,9 +81,9 @@ public final class RestartsCommand extends PeerMeasurement {
     private RestartsCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         conditions = Conditions.of(flags);
-        contest = new Contest(flags, conditions);
-        contest.addUnlessGiven("--quota-backend-bytes", QUOTA_BYTES);
-        contest.addUnlessGiven("--snapshot-count", SNAPSHOT_COUNT);
+        peerFlags = new PeerFlags(flags, conditions);
+        peerFlags.addUnlessGiven("--quota-backend-bytes", QUOTA_BYTES);
+        peerFlags.addUnlessGiven("--snapshot-count", SNAPSHOT_COUNT);
         load = GoLoad.of(flags, flags.count("val-size", 0));
         sizes = flags.counts("members", 1, MEMBERS_MAX);
         ways = flags.choices("by", Way.values(), PeerMeasurement::word);
@@ -154,9 +154,9 @@ public final class RestartsCommand extends PeerMeasurement {
     private Map<String, List<Run>> runAll(int members, int number)
             throws IOException, InterruptedException {
         Map<String, List<Run>> results = new LinkedHashMap<>();
-        contest.names().forEach(name -> results.put(name, List.of()));
+        peerFlags.names().forEach(name -> results.put(name, List.of()));
         // No server always comes first, or always finds what another left to the disk.
-        for (String name : number % 2 == 1 ? contest.names() : contest.names().reversed()) {
+        for (String name : number % 2 == 1 ? peerFlags.names() : peerFlags.names().reversed()) {
             results.put(name, List.of(runOne(name, members)));
         }
         return results;
@@ -165,10 +165,10 @@ public final class RestartsCommand extends PeerMeasurement {
     private Run runOne(String name, int members) throws IOException, InterruptedException {
         boolean takesOver =
                 ways.contains(Way.TAKE_OVER)
-                        && MemberProgram.of(name, MemberProgram.words(contest.command(name)))
+                        && MemberProgram.of(name, MemberProgram.words(peerFlags.command(name)))
                                 .has("--take-over");
         progress(name + " starts");
-        try (Contest.Running running = contest.start(List.of(name), members)) {
+        try (PeerFlags.Running running = peerFlags.start(List.of(name), members)) {
             PeerCluster peer = running.peers().getFirst();
             load.fill(peer);
             SteadyLoad steady = new SteadyLoad(load, peer);

@@ -41,7 +41,7 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
         body.append("</div>\n<h2>Faults</h2>\n");
         long end =
                 result.operations().stream().mapToLong(Operation::end).max().orElse(BEFORE_NANOS);
-        body.append(new Timeline(0, end).members(members, result.disturbances()).svg());
+        body.append(new TimelineChart(0, end).members(members, result.disturbances()).svg());
         faults(body);
         availability(body);
         body.append("<h2>Violations</h2>\n");
@@ -131,7 +131,7 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
                                         each -> Math.abs(each.end() - violation.time())))
                         .limit(CALLS_DRAWN_MAX)
                         .toList();
-        return new Timeline(begin, end)
+        return new TimelineChart(begin, end)
                 .members(members, result.disturbances())
                 .calls(near, marked)
                 .svg();

@@ -1,7 +1,7 @@
 package dev.plinth.lab.torture;
 
 import dev.plinth.cli.Console;
-import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.ProcessReaper;
 import dev.plinth.tools.cluster.Folders;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -16,14 +16,14 @@ final class ShutdownCleanup {
     private static final int TRIES = 5;
     private static final long RETRY_MILLIS = 100;
 
-    private final ProcessGuardian guardian;
+    private final ProcessReaper reaper;
     private final Console console;
     private @Nullable Path folder;
     private boolean isEnding;
 
     /** Registers the shutdown hook. */
-    ShutdownCleanup(ProcessGuardian guardian, Console console) {
-        this.guardian = guardian;
+    ShutdownCleanup(ProcessReaper reaper, Console console) {
+        this.reaper = reaper;
         this.console = console;
         Runtime.getRuntime().addShutdownHook(new Thread(this::end, "end"));
     }
@@ -62,7 +62,7 @@ final class ShutdownCleanup {
             written = folder;
         }
         try {
-            guardian.close();
+            reaper.close();
         } catch (IOException e) {
             console.error("some members may be left: " + e.getMessage());
         }

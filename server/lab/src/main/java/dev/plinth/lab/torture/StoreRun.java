@@ -13,10 +13,10 @@ import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.lab.torture.history.StoreCheck;
 import dev.plinth.lab.torture.history.Violations;
 import dev.plinth.lab.torture.traffic.ChangeWatcher;
+import dev.plinth.lab.torture.traffic.EndpointPicker;
 import dev.plinth.lab.torture.traffic.HandoverTraffic;
-import dev.plinth.lab.torture.traffic.Housekeeper;
-import dev.plinth.lab.torture.traffic.Itinerary;
 import dev.plinth.lab.torture.traffic.LeaseTraffic;
+import dev.plinth.lab.torture.traffic.MaintenanceTraffic;
 import dev.plinth.lab.torture.traffic.RecordingClient;
 import dev.plinth.lab.torture.traffic.Traffic;
 import dev.plinth.lab.torture.traffic.TrafficContext;
@@ -138,9 +138,9 @@ final class StoreRun implements AutoCloseable {
         startCallers(traffic, crowd.steady());
         startCallers(leases, members.size());
         if (members.size() > 1) {
-            List<Itinerary.Stop> stops = new ArrayList<>();
+            List<EndpointPicker.Stop> stops = new ArrayList<>();
             for (StoreAccess member : members) {
-                stops.add(new Itinerary.Stop(member.name(), connect(member, CALL_LIMIT)));
+                stops.add(new EndpointPicker.Stop(member.name(), connect(member, CALL_LIMIT)));
             }
             startRoamers(stops, traffic, crowd.roamers());
             startRoamers(stops, new HandoverTraffic(stage), crowd.handovers());
@@ -158,7 +158,7 @@ final class StoreRun implements AutoCloseable {
         }
     }
 
-    private void startRoamers(List<Itinerary.Stop> stops, Traffic traffic, int count) {
+    private void startRoamers(List<EndpointPicker.Stop> stops, Traffic traffic, int count) {
         for (int i = 0; i < count; i++) {
             RecordingClient caller = caller(stops);
             threads.add(Thread.ofVirtual().start(() -> call(caller, traffic)));
@@ -173,14 +173,14 @@ final class StoreRun implements AutoCloseable {
     }
 
     private RecordingClient caller(StoreAccess member, PlinthClient client) {
-        return caller(List.of(new Itinerary.Stop(member.name(), client)));
+        return caller(List.of(new EndpointPicker.Stop(member.name(), client)));
     }
 
-    private synchronized RecordingClient caller(List<Itinerary.Stop> stops) {
+    private synchronized RecordingClient caller(List<EndpointPicker.Stop> stops) {
         RecordingClient caller =
                 new RecordingClient(
                         shared.callers().incrementAndGet(),
-                        new Itinerary(stops),
+                        new EndpointPicker(stops),
                         random.split(),
                         clock);
         callers.add(caller);
@@ -203,8 +203,8 @@ final class StoreRun implements AutoCloseable {
         }
     }
 
-    synchronized Housekeeper startHousekeeper(boolean defragments) {
-        return new Housekeeper(members, log, defragments, random.split());
+    synchronized MaintenanceTraffic startMaintenance(boolean defragments) {
+        return new MaintenanceTraffic(members, log, defragments, random.split());
     }
 
     /** The clients make no further call. */

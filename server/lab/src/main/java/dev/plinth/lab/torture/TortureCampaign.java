@@ -3,7 +3,7 @@ package dev.plinth.lab.torture;
 import dev.plinth.lab.torture.availability.Availability;
 import dev.plinth.lab.torture.availability.Outages;
 import dev.plinth.lab.torture.cluster.MemberProgram;
-import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.ProcessReaper;
 import dev.plinth.lab.torture.faults.Fault;
 import dev.plinth.lab.torture.history.Operation.Outcome;
 import dev.plinth.tools.cluster.Folders;
@@ -100,13 +100,13 @@ final class TortureCampaign {
      * @return whether all promises were kept
      * @throws IOException if a round could not be run
      */
-    boolean run(ProcessGuardian guardian) throws IOException, InterruptedException {
+    boolean run(ProcessReaper reaper) throws IOException, InterruptedException {
         long end = System.nanoTime() + settings.duration().toNanos();
         int number = settings.firstRound();
         do {
             requireSpace();
             Duration length = roundLength(end - System.nanoTime());
-            TortureRound.Result result = round(number, length, guardian);
+            TortureRound.Result result = round(number, length, reaper);
             count(result);
             report(result, length);
             if (result.violations().count() > 0) {
@@ -154,7 +154,7 @@ final class TortureCampaign {
                 : length.compareTo(ROUND_MAX) > 0 ? ROUND_MAX : length;
     }
 
-    private TortureRound.Result round(int number, Duration length, ProcessGuardian guardian)
+    private TortureRound.Result round(int number, Duration length, ProcessReaper reaper)
             throws IOException, InterruptedException {
         RoundPlan plan =
                 RoundPlan.draw(
@@ -190,7 +190,7 @@ final class TortureCampaign {
         interruption.deleteAtEnd(folder(number));
         try {
             return new TortureRound(
-                            plan, settings.features(), folder(number), length, guardian, this::say)
+                            plan, settings.features(), folder(number), length, reaper, this::say)
                     .run(programs);
         } finally {
             interruption.blockIfEnding();

@@ -8,21 +8,21 @@ import dev.plinth.lab.torture.availability.Connectivity;
 import dev.plinth.lab.torture.availability.Probe;
 import dev.plinth.lab.torture.availability.Prober;
 import dev.plinth.lab.torture.cluster.ActiveKeyspace;
+import dev.plinth.lab.torture.cluster.AutomationSettings;
 import dev.plinth.lab.torture.cluster.BackupFolder;
 import dev.plinth.lab.torture.cluster.MemberProgram;
-import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.ProcessReaper;
 import dev.plinth.lab.torture.cluster.StoreAccess;
 import dev.plinth.lab.torture.cluster.TortureCluster;
 import dev.plinth.lab.torture.cluster.TortureMember;
-import dev.plinth.lab.torture.cluster.Upkeep;
 import dev.plinth.lab.torture.faults.FaultLog;
 import dev.plinth.lab.torture.faults.FaultRunner;
 import dev.plinth.lab.torture.faults.Flood;
-import dev.plinth.lab.torture.faults.Unevenness;
+import dev.plinth.lab.torture.faults.LatencyJitter;
 import dev.plinth.lab.torture.history.Operation;
 import dev.plinth.lab.torture.history.Violations;
 import dev.plinth.lab.torture.keyspaces.KeyspaceRound;
-import dev.plinth.lab.torture.traffic.Housekeeper;
+import dev.plinth.lab.torture.traffic.MaintenanceTraffic;
 import dev.plinth.lab.torture.traffic.Traffic;
 import dev.plinth.lab.torture.traffic.TrafficContext;
 import dev.plinth.lab.torture.traffic.TrafficKind;
@@ -61,7 +61,7 @@ final class TortureRound {
     private final Features features;
     private final Path folder;
     private final Duration length;
-    private final ProcessGuardian guardian;
+    private final ProcessReaper reaper;
     private final Consumer<String> progress;
     private final Violations violations = new Violations();
     private final FaultLog disturbances = new FaultLog();
@@ -127,13 +127,13 @@ final class TortureRound {
             Features features,
             Path folder,
             Duration length,
-            ProcessGuardian guardian,
+            ProcessReaper reaper,
             Consumer<String> progress) {
         this.plan = plan;
         this.features = features;
         this.folder = folder;
         this.length = length;
-        this.guardian = guardian;
+        this.reaper = reaper;
         this.progress = progress;
         this.random = new SplittableRandom(plan.trafficSeed());
     }
@@ -145,8 +145,8 @@ final class TortureRound {
      */
     Result run(List<MemberProgram> programs) throws IOException, InterruptedException {
         Keyspaces wanted = features.keyspaces();
-        Upkeep upkeep =
-                new Upkeep(
+        AutomationSettings automation =
+                new AutomationSettings(
                         features.hasAutopilot(),
                         features.backupTool() == null ? null : new BackupFolder(folder));
         try (TortureCluster cluster =
@@ -156,12 +156,12 @@ final class TortureRound {
                         plan.replicas(),
                         wanted == null ? 0 : wanted.count(),
                         plan.limits(),
-                        upkeep,
+                        automation,
                         plan.smallDisk(),
                         plan.freezesDisks(),
                         plan.isSecure(),
                         features.limitsDisks() && programs.size() > 1,
-                        guardian,
+                        reaper,
                         this::died)) {
             voters = cluster.voters().stream().map(TortureMember::name).toList();
             if (wanted == null) {
@@ -215,7 +215,7 @@ final class TortureRound {
         StoreRun main = new StoreRun(ways, plan.shape(), shared, violations, random);
         stores.add(main);
         boolean hasRecovered;
-        try (BackupCheck backup = backupCheck(main.stage(), cluster.upkeep());
+        try (BackupCheck backup = backupCheck(main.stage(), cluster.automation());
                 Prober prober = new Prober(cluster.voters(), this::now, shared.onBug())) {
             int clients = Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * ways.size());
             watchMemory(
@@ -237,7 +237,7 @@ final class TortureRound {
             probes = prober.finish();
             hasRecovered = settle(cluster, keyspaces);
             if (hasRecovered) {
-                checkUpkeep(main.stage(), backup);
+                checkAutomation(main.stage(), backup);
             }
         } finally {
             isStopping = true;
@@ -279,7 +279,7 @@ final class TortureRound {
                     store.start(
                             new StoreRun.Crowd(KEYSPACE_CLIENTS_PER_MEMBER * ways.size(), 2, 1));
         }
-        keyspaces.start(wanted.launcher(), guardian, random.split(), shared.onBug());
+        keyspaces.start(wanted.launcher(), reaper, random.split(), shared.onBug());
     }
 
     /**
@@ -290,11 +290,11 @@ final class TortureRound {
     private void disturb(TortureCluster cluster, List<ActiveKeyspace> keyspaces, long begin)
             throws IOException, InterruptedException {
         long end = begin + length.toNanos();
-        List<Housekeeper> housekeepers =
+        List<MaintenanceTraffic> maintenance =
                 stores.stream()
-                        .map(each -> each.startHousekeeper(!features.hasAutopilot()))
+                        .map(each -> each.startMaintenance(!features.hasAutopilot()))
                         .toList();
-        try (Unevenness _ = new Unevenness(cluster, features.delayMax(), random.split())) {
+        try (LatencyJitter _ = new LatencyJitter(cluster, features.delayMax(), random.split())) {
             FaultRunner faults =
                     new FaultRunner(
                             cluster, keyspaces, disturbances, violations, this::now, progress, end);
@@ -306,19 +306,19 @@ final class TortureRound {
             stores.forEach(each -> each.traffic().endOverload());
             faults.awaitEnd();
         } finally {
-            housekeepers.forEach(Housekeeper::close);
+            maintenance.forEach(MaintenanceTraffic::close);
         }
     }
 
-    private @Nullable BackupCheck backupCheck(TrafficContext stage, Upkeep upkeep) {
-        BackupFolder backup = upkeep.backup();
+    private @Nullable BackupCheck backupCheck(TrafficContext stage, AutomationSettings automation) {
+        BackupFolder backup = automation.backup();
         String tool = features.backupTool();
         return backup == null || tool == null
                 ? null
-                : new BackupCheck(stage, backup, tool, guardian, folder, random.split());
+                : new BackupCheck(stage, backup, tool, reaper, folder, random.split());
     }
 
-    private void checkUpkeep(TrafficContext stage, @Nullable BackupCheck backup)
+    private void checkAutomation(TrafficContext stage, @Nullable BackupCheck backup)
             throws IOException, InterruptedException {
         if (features.hasAutopilot()) {
             progress.accept("          autopilot: " + new AutopilotCheck(stage).checkTurns());

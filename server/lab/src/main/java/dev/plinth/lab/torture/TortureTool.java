@@ -9,7 +9,7 @@ import dev.plinth.cli.ProcessWords;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.lab.torture.cluster.FreezableDisk;
 import dev.plinth.lab.torture.cluster.MemberProgram;
-import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.ProcessReaper;
 import dev.plinth.lab.torture.cluster.SmallDisk;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.faults.Fault;
@@ -126,11 +126,10 @@ public final class TortureTool {
         TortureCampaign.Settings settings = settings(flags);
         console.println("seed " + settings.seed());
         boolean isGood;
-        try (ProcessGuardian guardian = new ProcessGuardian()) {
+        try (ProcessReaper reaper = new ProcessReaper()) {
             settings = withoutUnsupported(settings);
             isGood =
-                    new TortureCampaign(settings, new ShutdownCleanup(guardian, console))
-                            .run(guardian);
+                    new TortureCampaign(settings, new ShutdownCleanup(reaper, console)).run(reaper);
         } catch (IOException e) {
             throw ToolFailure.of(e);
         } catch (InterruptedException e) {

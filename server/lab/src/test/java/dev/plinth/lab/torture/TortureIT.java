@@ -3,7 +3,7 @@ package dev.plinth.lab.torture;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
-import dev.plinth.lab.torture.cluster.Patience;
+import dev.plinth.lab.torture.cluster.Eventually;
 import dev.plinth.walio.peers.Launcher;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -175,7 +175,9 @@ class TortureIT {
             } while (!line.contains("hung-disk: m"));
             List<ProcessHandle> members = members();
             assertThat(members).hasSize(3);
-            assertThat(Patience.await(() -> waitsForFrozenDisk(members) ? null : "no write hangs"))
+            assertThat(
+                            Eventually.await(
+                                    () -> waitsForFrozenDisk(members) ? null : "no write hangs"))
                     .isNull();
             process.destroyForcibly();
             for (ProcessHandle member : members) {
@@ -207,7 +209,7 @@ class TortureIT {
         assertThat(process.waitFor()).isOne();
     }
 
-    /** A killed process cannot clean up, so its guardian does. */
+    /** A killed process cannot clean up, so its reaper does. */
     @Test
     @Timeout(value = LIMIT_SECONDS, unit = TimeUnit.SECONDS)
     void noMemberSurvivesTheCommand() throws IOException, InterruptedException {

@@ -46,7 +46,7 @@ public final class RestoredAccess {
                         "Warning: this state knows no keyspaces, although "
                                 + place
                                 + " has "
-                                + LeftOut.names(names)
+                                + MissingKeyspaces.names(names)
                                 + ". The main store will admit every client, including their tenants."
                                 + " To prevent that, run plinth ctl keyspace update main --client-name"
                                 + " NAMES --admit listed before clients can reach it");
@@ -100,7 +100,7 @@ public final class RestoredAccess {
                         .map(Keyspace::name)
                         .toList();
         if (!open.isEmpty()) {
-            lines.add("  " + STRANGERS + " can reach " + LeftOut.names(open));
+            lines.add("  " + STRANGERS + " can reach " + MissingKeyspaces.names(open));
         }
         List<String> tenants =
                 live.stream().flatMap(each -> each.address().clientNames().stream()).toList();

@@ -5,11 +5,11 @@ import dev.plinth.client.engine.EngineSettings;
 import dev.plinth.client.engine.EventLoops;
 import dev.plinth.client.engine.LeaseRenewer;
 import dev.plinth.client.engine.OutgoingHeaders;
-import dev.plinth.client.engine.Retries;
+import dev.plinth.client.engine.RetryRules;
 import dev.plinth.client.engine.RpcClient;
 import dev.plinth.client.engine.WatchMultiplexer;
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.tools.direct.DirectCalls;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -41,8 +41,8 @@ public final class EtcdClient implements AutoCloseable {
      * As in etcd's client: 100 attempts, with pauses of 25 ms that vary by 10 %. Calls that a
      * member rejects because it has just started are not repeated.
      */
-    private static final Retries RETRIES =
-            new Retries(100, TimeUnit.MILLISECONDS.toNanos(25), 0.1, false);
+    private static final RetryRules RETRIES =
+            new RetryRules(100, TimeUnit.MILLISECONDS.toNanos(25), 0.1, false);
 
     private final ClientSettings settings;
     private final RpcClient rpc;
@@ -160,7 +160,7 @@ public final class EtcdClient implements AutoCloseable {
                         && !settings.password().isEmpty();
         return new EngineSettings(
                 endpoints,
-                Routes.of(System.getenv()),
+                RouteResolver.of(System.getenv()),
                 settings.tls(),
                 logsIn ? new EngineSettings.User(settings.user(), settings.password()) : null,
                 null, // gets its tokens from the login

@@ -2,10 +2,10 @@ package dev.plinth.tools.client;
 
 import dev.plinth.client.engine.EventLoops;
 import dev.plinth.client.engine.TlsFiles;
-import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.handshake.HandshakeErrors;
 import dev.plinth.server.outbound.Connector;
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.channel.Channel;
@@ -65,7 +65,10 @@ public final class PageConnection {
             SslContext context =
                     isSecure ? (tls == null ? TlsFiles.NONE : tls).forPages().jdkContext() : null;
             Exchange exchange = new Exchange(server, path, context, timeoutMillis);
-            new Connector(Routes.of(System.getenv()), Sockets.ofSelector(timeoutMillis), null)
+            new Connector(
+                            RouteResolver.of(System.getenv()),
+                            Sockets.ofSelector(timeoutMillis),
+                            null)
                     .connect(server, true, loops.group().next(), exchange::addTo)
                     .addListener(done -> {
                         if (!done.isSuccess()) {
@@ -74,7 +77,7 @@ public final class PageConnection {
                     });
             return exchange.page.get();
         } catch (ExecutionException e) {
-            throw new IOException("cannot read " + url + ": " + Reasons.ofHandshake(e), e);
+            throw new IOException("cannot read " + url + ": " + HandshakeErrors.ofHandshake(e), e);
         } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
             throw new IOException("cannot read " + url + ": " + e.getMessage(), e);
         } catch (InterruptedException _) {

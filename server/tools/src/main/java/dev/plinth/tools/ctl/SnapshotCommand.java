@@ -7,7 +7,7 @@ import dev.plinth.cli.Command;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
-import dev.plinth.tools.backup.LeftOut;
+import dev.plinth.tools.backup.MissingKeyspaces;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.keyspace.AllStoresSaver;
@@ -107,7 +107,7 @@ record SnapshotCommand(CtlContext context) {
                     if (!version.isEmpty()) {
                         session.console().println("Server version " + version);
                     }
-                    LeftOut.warn(
+                    MissingKeyspaces.warn(
                             session.console(),
                             new LinuxDisk(),
                             context.directory().resolve(name),

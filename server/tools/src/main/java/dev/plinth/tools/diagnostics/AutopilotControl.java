@@ -72,12 +72,12 @@ public final class AutopilotControl {
             throws ToolFailure {
         try (EtcdClient client = EtcdClient.connect(settings)) {
             AutopilotStatus status =
-                    Questions.askStore(
+                    MemberRequests.askStore(
                             client,
                             flags,
                             method,
                             Map.of(),
-                            Questions.deadline(flags, 0),
+                            MemberRequests.deadline(flags, 0),
                             AutopilotStatus.class);
             if (status == null) {
                 throw ToolFailure.error(

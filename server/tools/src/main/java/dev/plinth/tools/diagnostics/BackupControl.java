@@ -300,12 +300,12 @@ public final class BackupControl {
             EtcdClient leader, MethodDescriptor<StringValue, StringValue> method, Object request)
             throws CallFailure, ToolFailure {
         BackupReport report =
-                Questions.askStore(
+                MemberRequests.askStore(
                         leader,
                         flags,
                         method,
                         request,
-                        Questions.deadline(flags, 0),
+                        MemberRequests.deadline(flags, 0),
                         BackupReport.class);
         if (report == null) {
             throw ToolFailure.error(
@@ -325,7 +325,7 @@ public final class BackupControl {
         for (int i = 0; i < endpoints.size(); i++) {
             ClientSettings one = settings.withEndpoints(List.of(endpoints.get(i)));
             try (EtcdClient client = EtcdClient.connect(one)) {
-                StatusResponse status = Questions.status(client, flags);
+                StatusResponse status = MemberRequests.status(client, flags);
                 coversKeyspaces = !flags.isGiven("keyspace") && OtherStores.countIn(status) > 0;
                 long leader = leaderId(client, status);
                 if (leader == status.getHeader().getMemberId()) {
@@ -344,16 +344,16 @@ public final class BackupControl {
 
     /** The member that leads the store; 0 if none is known. */
     private long leaderId(EtcdClient client, StatusResponse status) throws CallFailure {
-        String keyspace = Questions.keyspace(flags);
+        String keyspace = MemberRequests.keyspace(flags);
         if (keyspace.isEmpty()) {
             return status.getLeader();
         }
         MemberReport report =
-                Questions.askKeyspaces(
+                MemberRequests.askKeyspaces(
                         client,
                         KeyspaceCalls.REPORT,
                         new MemberReport.Request(keyspace, MemberReport.Detail.REPLICAS),
-                        Questions.deadline(flags, 0),
+                        MemberRequests.deadline(flags, 0),
                         MemberReport.class);
         try {
             String id = Lookup.live(report.keyspaces(), keyspace, "").id();
@@ -376,7 +376,7 @@ public final class BackupControl {
                 .call(
                         ClusterGrpc.getMemberListMethod(),
                         MemberListRequest.getDefaultInstance(),
-                        Questions.deadline(flags, 0))
+                        MemberRequests.deadline(flags, 0))
                 .getMembersList()
                 .stream()
                 .filter(member -> member.getID() == memberId)

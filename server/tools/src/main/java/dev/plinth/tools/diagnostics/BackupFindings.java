@@ -1,10 +1,10 @@
 package dev.plinth.tools.diagnostics;
 
 import dev.plinth.api.etcdserverpb.Member;
-import dev.plinth.server.diagnostics.Checkup;
 import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.diagnostics.Diagnosis.Severity;
-import dev.plinth.server.diagnostics.Examination;
+import dev.plinth.server.diagnostics.MemberFindings;
+import dev.plinth.server.diagnostics.RuleEvaluation;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,16 +17,16 @@ final class BackupFindings {
     /**
      * @param examined by the members' IDs
      */
-    static List<Diagnosis> of(List<Member> members, Map<String, Checkup> examined) {
+    static List<Diagnosis> of(List<Member> members, Map<String, MemberFindings> examined) {
         List<String> without = new ArrayList<>();
-        List<Checkup> with = new ArrayList<>();
+        List<MemberFindings> with = new ArrayList<>();
         for (Member member : members) {
             String id = MemberIds.text(member.getID());
-            Checkup checkup = examined.get(id);
-            if (checkup != null && !says(checkup, Examination.NO_BACKUP)) {
+            MemberFindings checkup = examined.get(id);
+            if (checkup != null && !says(checkup, RuleEvaluation.NO_BACKUP)) {
                 with.add(checkup);
             } else if (checkup != null && !member.getIsLearner()) {
-                without.add(Findings.name(id, members));
+                without.add(ClusterFindings.name(id, members));
             }
         }
         if (without.isEmpty() || with.isEmpty()) {
@@ -39,14 +39,14 @@ final class BackupFindings {
                         "backup",
                         with.stream()
                                         .allMatch(checkup ->
-                                                says(checkup, Examination.BACKUP_BY_LEADER))
+                                                says(checkup, RuleEvaluation.BACKUP_BY_LEADER))
                                 ? "no examined member makes the backup; --backup-url is missing on "
                                         + names
                                 : "the backup stops whenever one of these leads: " + names,
                         "Give all voters the same --backup-url and --backup-key-file."));
     }
 
-    private static boolean says(Checkup checkup, String text) {
+    private static boolean says(MemberFindings checkup, String text) {
         return checkup.findings().stream().anyMatch(finding -> finding.text().equals(text));
     }
 }

@@ -5,11 +5,11 @@ import dev.plinth.cli.CommandFailure;
 import dev.plinth.cli.Console;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
-import dev.plinth.server.diagnostics.Checkup;
 import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.diagnostics.Diagnosis.Severity;
-import dev.plinth.server.diagnostics.Examination;
 import dev.plinth.server.diagnostics.InsightRequest;
+import dev.plinth.server.diagnostics.MemberFindings;
+import dev.plinth.server.diagnostics.RuleEvaluation;
 import dev.plinth.server.diagnostics.latency.SlowCallReport;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.outbound.Endpoint;
@@ -39,8 +39,8 @@ public final class Doctor {
     private final ClientSettings settings;
     private final Layout layout;
     private final InsightRequest request;
-    private final Map<String, Visit> visits = new LinkedHashMap<>();
-    private final Map<String, Checkup> examined = new LinkedHashMap<>();
+    private final Map<String, EndpointFindings> results = new LinkedHashMap<>();
+    private final Map<String, MemberFindings> examined = new LinkedHashMap<>();
 
     /** Checks the flags. */
     public Doctor(ParsedFlags flags, Console console, ClientSettings settings)
@@ -58,24 +58,24 @@ public final class Doctor {
 
     /** Prints the findings, and fails if there is a warning or an error. */
     public void run() throws ToolFailure {
-        visit(settings.endpoints());
+        result(settings.endpoints());
         List<Member> members =
-                visits.values().stream()
-                        .map(Visit::members)
+                results.values().stream()
+                        .map(EndpointFindings::members)
                         .filter(list -> !list.isEmpty())
                         .findFirst()
                         .orElse(List.of());
-        visit(unexamined(members).flatMap(member -> member.getClientURLsList().stream()).toList());
+        result(unexamined(members).flatMap(member -> member.getClientURLsList().stream()).toList());
         if (examined.isEmpty()) {
             throw new ToolFailure(
                     UNKNOWN,
-                    visits.values().stream()
-                            .map(visit ->
+                    results.values().stream()
+                            .map(result ->
                                     Layout.safe(
                                             "cannot examine "
-                                                    + visit.endpoint()
+                                                    + result.endpoint()
                                                     + ": "
-                                                    + visit.failure()))
+                                                    + result.failure()))
                             .collect(Collectors.joining("\n")));
         }
         if (flags.isOn("slow-calls")) {
@@ -83,13 +83,13 @@ public final class Doctor {
             console.print(layout == Layout.JSON ? Layout.json(tables) + "\n" : tables.text(layout));
             if (examined.values().stream()
                     .flatMap(checkup -> checkup.findings().stream())
-                    .anyMatch(finding -> finding.topic().equals(Examination.KEYSPACES))) {
+                    .anyMatch(finding -> finding.topic().equals(RuleEvaluation.KEYSPACES))) {
                 console.error(
                         "Note: this covers only the main store. Keyspaces keep no record of their slow calls.");
             }
             return;
         }
-        Findings findings = Findings.of(members, examined, missing(members));
+        ClusterFindings findings = ClusterFindings.of(members, examined, missing(members));
         console.print(layout == Layout.JSON ? Layout.json(findings) + "\n" : findings.text());
         if (findings.level().compareTo(Severity.WARNING) >= 0) {
             throw ToolFailure.silent(
@@ -101,17 +101,18 @@ public final class Doctor {
         return Endpoint.of(endpoint).address();
     }
 
-    private void visit(List<String> endpoints) {
+    private void result(List<String> endpoints) {
         List<String> fresh =
                 endpoints.stream()
-                        .filter(endpoint -> !visits.containsKey(address(endpoint)))
+                        .filter(endpoint -> !results.containsKey(address(endpoint)))
                         .toList();
-        for (Visit visit :
-                Questions.inParallel(
-                        fresh, endpoint -> Visit.to(endpoint, settings, flags, request))) {
-            visits.put(address(visit.endpoint()), visit);
-            if (visit.checkup() != null) {
-                examined.putIfAbsent(visit.checkup().member(), visit.checkup());
+        for (EndpointFindings result :
+                MemberRequests.inParallel(
+                        fresh,
+                        endpoint -> EndpointFindings.to(endpoint, settings, flags, request))) {
+            results.put(address(result.endpoint()), result);
+            if (result.checkup() != null) {
+                examined.putIfAbsent(result.checkup().member(), result.checkup());
             }
         }
     }
@@ -124,7 +125,7 @@ public final class Doctor {
     private List<Diagnosis> missing(List<Member> members) {
         List<Diagnosis> findings = new ArrayList<>();
         for (Member member : unexamined(members).toList()) {
-            String name = Findings.name(MemberIds.text(member.getID()), members);
+            String name = ClusterFindings.name(MemberIds.text(member.getID()), members);
             if (member.getClientURLsCount() == 0) {
                 findings.add(
                         Diagnosis.of(
@@ -137,7 +138,7 @@ public final class Doctor {
                         failed(
                                 name + " at ",
                                 Objects.requireNonNull(
-                                        visits.get(address(member.getClientURLs(0))))));
+                                        results.get(address(member.getClientURLs(0))))));
             }
         }
         Set<String> advertised =
@@ -145,21 +146,23 @@ public final class Doctor {
                         .flatMap(member -> member.getClientURLsList().stream())
                         .map(Doctor::address)
                         .collect(Collectors.toSet());
-        visits.forEach((address, visit) -> {
-            if (visit.checkup() == null && !advertised.contains(address)) {
-                findings.add(failed("", visit));
+        results.forEach((address, result) -> {
+            if (result.checkup() == null && !advertised.contains(address)) {
+                findings.add(failed("", result));
             }
         });
         return findings;
     }
 
-    private Diagnosis failed(String member, Visit visit) {
-        String keyspace = Questions.keyspace(flags);
+    private Diagnosis failed(String member, EndpointFindings result) {
+        String keyspace = MemberRequests.keyspace(flags);
         return Diagnosis.of(
                 Severity.WARNING,
                 "members",
-                "cannot examine " + member + SafeText.of(visit.endpoint() + ": " + visit.failure()),
-                visit.isRefused()
+                "cannot examine "
+                        + member
+                        + SafeText.of(result.endpoint() + ": " + result.failure()),
+                result.isRefused()
                         ? "Log in as root, and name a URL of the member itself in --endpoints."
                         : !keyspace.isEmpty()
                                 ? "See plinth ctl keyspace status " + keyspace + "."

@@ -43,7 +43,7 @@ public final class Du {
         this.flags = flags;
         this.console = console;
         this.layout = Layout.of(flags);
-        this.request = Questions.request(flags, 0);
+        this.request = MemberRequests.request(flags, 0);
         if (flags.isGiven("file") && flags.isGiven("keyspace")) {
             throw new CommandFailure("give either --file or --keyspace");
         }
@@ -74,14 +74,16 @@ public final class Du {
     private SpaceReport ofCluster(ClientSettings settings) throws ToolFailure {
         try (EtcdClient client = EtcdClient.connect(settings)) {
             // The scan has no time limit, so this finds out first whether anybody is there.
-            var _ = note.read(Questions.status(client, flags));
+            var _ = note.read(MemberRequests.status(client, flags));
             SpaceReport report =
-                    Questions.askStore(
+                    MemberRequests.askStore(
                             client,
                             flags,
                             InsightCalls.DU,
                             request,
-                            flags.isSet("command-timeout") ? Questions.deadline(flags, 0) : null,
+                            flags.isSet("command-timeout")
+                                    ? MemberRequests.deadline(flags, 0)
+                                    : null,
                             SpaceReport.class);
             if (report != null) {
                 return report;

@@ -46,7 +46,7 @@ public final class LocalConsole {
                 settings.withEndpoints(settings.endpoints().stream().limit(1).toList());
         try (EtcdClient client = EtcdClient.connect(first)) {
             // A wrong certificate or a missing login is easier to understand here than in the page.
-            var _ = Questions.status(client, flags);
+            var _ = MemberRequests.status(client, flags);
             serve(new Connected(client, flags));
         } catch (CallFailure e) {
             throw ToolFailure.error(e.text());
@@ -89,7 +89,9 @@ public final class LocalConsole {
             boolean isSlow = InsightCalls.SERVICE.equals(method.getServiceName());
             try {
                 return client.call(
-                        method, request, Questions.deadline(flags, isSlow ? SLOW_CALL_MILLIS : 0));
+                        method,
+                        request,
+                        MemberRequests.deadline(flags, isSlow ? SLOW_CALL_MILLIS : 0));
             } catch (CallFailure e) {
                 throw e.status().withDescription(e.text()).asException();
             }
@@ -102,7 +104,7 @@ public final class LocalConsole {
                     settings.endpoints().getFirst(),
                     pathAndQuery,
                     settings,
-                    Questions.timeoutMillis(flags));
+                    MemberRequests.timeoutMillis(flags));
         }
     }
 }

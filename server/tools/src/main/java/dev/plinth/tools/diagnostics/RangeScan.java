@@ -65,6 +65,6 @@ record RangeScan(EtcdClient client, ParsedFlags flags, WorkProgress progress) {
     }
 
     private RangeResponse read(RangeRequest request) throws CallFailure {
-        return client.call(KVGrpc.getRangeMethod(), request, Questions.deadline(flags, 0));
+        return client.call(KVGrpc.getRangeMethod(), request, MemberRequests.deadline(flags, 0));
     }
 }

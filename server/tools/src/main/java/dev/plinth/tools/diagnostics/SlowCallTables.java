@@ -2,8 +2,8 @@ package dev.plinth.tools.diagnostics;
 
 import dev.plinth.api.etcdserverpb.Member;
 import dev.plinth.server.diagnostics.Amounts;
-import dev.plinth.server.diagnostics.Checkup;
 import dev.plinth.server.diagnostics.Diagnosis;
+import dev.plinth.server.diagnostics.MemberFindings;
 import dev.plinth.server.diagnostics.latency.SlowCallReport;
 import dev.plinth.server.diagnostics.latency.SlowCallReport.Overlap;
 import dev.plinth.server.diagnostics.latency.SlowCallReport.Row;
@@ -33,12 +33,12 @@ record SlowCallTables(List<OfMember> members, List<String> missing) {
             """;
 
     static SlowCallTables of(
-            List<Member> members, Collection<Checkup> examined, List<Diagnosis> missing) {
+            List<Member> members, Collection<MemberFindings> examined, List<Diagnosis> missing) {
         return new SlowCallTables(
                 examined.stream()
                         .map(checkup ->
                                 new OfMember(
-                                        Findings.name(checkup.member(), members),
+                                        ClusterFindings.name(checkup.member(), members),
                                         checkup.member(),
                                         checkup.slowCalls()))
                         .sorted(Comparator.comparing(OfMember::name))

@@ -82,7 +82,7 @@ public final class Top {
         if (millis < InsightRequest.MILLIS_MIN || millis > InsightRequest.MILLIS_MAX) {
             throw new CommandFailure("--interval must be between 100ms and 1m");
         }
-        InsightRequest shown = Questions.request(flags, (int) millis);
+        InsightRequest shown = MemberRequests.request(flags, (int) millis);
         this.rows = shown.limit();
         this.request =
                 new InsightRequest(
@@ -94,7 +94,7 @@ public final class Top {
         List<String> endpoints = settings.endpoints().stream().distinct().toList();
         try {
             for (int done = 0; intervals == 0 || done < intervals; done++) {
-                show(Questions.inParallel(endpoints, endpoint -> ask(settings, endpoint)));
+                show(MemberRequests.inParallel(endpoints, endpoint -> ask(settings, endpoint)));
             }
         } finally {
             clients.values().forEach(EtcdClient::close);
@@ -108,12 +108,12 @@ public final class Top {
                 client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)));
                 clients.put(endpoint, client);
                 // An endpoint that is down must not hold up the others for long.
-                var _ = note.read(Questions.status(client, flags));
+                var _ = note.read(MemberRequests.status(client, flags));
             }
             long patience = flags.isSet("command-timeout") ? 0 : OVERLOAD_MILLIS;
-            Deadline deadline = Questions.deadline(flags, request.millis() + patience);
+            Deadline deadline = MemberRequests.deadline(flags, request.millis() + patience);
             TrafficReport report =
-                    Questions.askStore(
+                    MemberRequests.askStore(
                             client,
                             flags,
                             InsightCalls.TOP,

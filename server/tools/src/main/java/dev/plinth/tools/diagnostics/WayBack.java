@@ -14,7 +14,7 @@ import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.diagnostics.Diagnosis.Severity;
-import dev.plinth.server.diagnostics.Examination;
+import dev.plinth.server.diagnostics.RuleEvaluation;
 import dev.plinth.server.key.KeyBytes;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.tools.client.CallFailure;
@@ -50,11 +50,11 @@ record WayBack(
             boolean isReplica) {
         try {
             MemberReport catalog =
-                    Questions.ask(
+                    MemberRequests.ask(
                             client,
                             KeyspaceCalls.REPORT,
                             new MemberReport.Request("", MemberReport.Detail.CATALOG),
-                            Questions.deadline(flags, 0),
+                            MemberRequests.deadline(flags, 0),
                             MemberReport.class);
             return new WayBack(status, members, isReplica, countQuotas(client, flags), catalog)
                     .findings();
@@ -72,7 +72,7 @@ record WayBack(
                         .setSerializable(true)
                         .setCountOnly(true)
                         .build();
-        return client.call(KVGrpc.getRangeMethod(), request, Questions.deadline(flags, 0))
+        return client.call(KVGrpc.getRangeMethod(), request, MemberRequests.deadline(flags, 0))
                 .getCount();
     }
 
@@ -148,7 +148,7 @@ record WayBack(
         }
         // While the version changes, the doctor shows the member with the highest one.
         int rank = List.of(CompatVersion.values()).indexOf(version());
-        return Diagnosis.fine(Examination.WAY_BACK, text, rank);
+        return Diagnosis.fine(RuleEvaluation.WAY_BACK, text, rank);
     }
 
     /**
@@ -169,6 +169,6 @@ record WayBack(
     }
 
     private static Diagnosis note(String text, String remedy) {
-        return Diagnosis.of(Severity.NOTE, Examination.WAY_BACK, text, remedy);
+        return Diagnosis.of(Severity.NOTE, RuleEvaluation.WAY_BACK, text, remedy);
     }
 }

@@ -4,11 +4,11 @@ import com.google.protobuf.MessageLite;
 import dev.plinth.client.engine.EngineSettings;
 import dev.plinth.client.engine.Shortcut;
 import dev.plinth.client.engine.TlsFiles;
+import dev.plinth.server.handshake.HandshakeVerifier;
 import dev.plinth.server.handshake.TlsEngine;
 import dev.plinth.server.handshake.TlsProfile;
-import dev.plinth.server.handshake.Verifier;
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.pem.CredentialFiles;
 import dev.plinth.server.x509.Authorities;
 import dev.plinth.server.x509.Identity;
@@ -58,7 +58,7 @@ public final class DirectCalls implements Shortcut {
     private final EngineSettings settings;
     private final List<Endpoint> servers;
     private final @Nullable Identity identity;
-    private final @Nullable Verifier verifier;
+    private final @Nullable HandshakeVerifier verifier;
     private @Nullable DirectConnection connection;
     private String authority = "";
 
@@ -66,7 +66,7 @@ public final class DirectCalls implements Shortcut {
             EngineSettings settings,
             List<Endpoint> servers,
             @Nullable Identity identity,
-            @Nullable Verifier verifier) {
+            @Nullable HandshakeVerifier verifier) {
         this.settings = settings;
         this.servers = servers;
         this.identity = identity;
@@ -119,13 +119,13 @@ public final class DirectCalls implements Shortcut {
                         NativeTls::accepts);
     }
 
-    private static @Nullable Verifier verifier(TlsFiles files)
+    private static @Nullable HandshakeVerifier verifier(TlsFiles files)
             throws IOException, GeneralSecurityException {
         if (files.skipsVerification()) {
             return null;
         }
         Path file = files.authorities();
-        return new Verifier(
+        return new HandshakeVerifier(
                 file == null
                         ? Authorities.SYSTEM
                         : Authorities.parse(file, CredentialFiles.read(file)),
@@ -275,7 +275,7 @@ public final class DirectCalls implements Shortcut {
     /** Asks on another thread, because a lookup has no time limit. */
     private List<InetAddress> lookUp(String host, @Nullable Deadline deadline)
             throws TimeoutException, InterruptedException {
-        FutureTask<InetAddress[]> lookup = new FutureTask<>(() -> Routes.addresses(host));
+        FutureTask<InetAddress[]> lookup = new FutureTask<>(() -> RouteResolver.addresses(host));
         var _ = Thread.ofPlatform().name("lookup").daemon().start(lookup);
         try {
             return List.of(lookup.get(patience(1, deadline), TimeUnit.NANOSECONDS));

@@ -22,7 +22,7 @@ final class DirectConnection implements AutoCloseable {
     /** Adds TLS to a connection, if it needs that. */
     @FunctionalInterface
     interface Layer {
-        Wire over(Wire tcp) throws IOException;
+        ByteTransport over(ByteTransport tcp) throws IOException;
     }
 
     private static final short ENABLE_PUSH = 2;
@@ -46,7 +46,7 @@ final class DirectConnection implements AutoCloseable {
     private final EngineSettings settings;
     private final HeaderCodec codec = new HeaderCodec();
     private final ByteArrayOutputStream block = new ByteArrayOutputStream();
-    private final Wire wire;
+    private final ByteTransport wire;
     private final Frames frames;
     private @Nullable Deadline deadline;
     private long silenceNanosMax;
@@ -77,8 +77,8 @@ final class DirectConnection implements AutoCloseable {
         this.settings = settings;
         this.silenceNanosMax = patienceNanos;
         this.deadline = deadline;
-        TcpWire tcp = new TcpWire(this::nanosLeft);
-        Wire top = tcp;
+        TcpTransport tcp = new TcpTransport(this::nanosLeft);
+        ByteTransport top = tcp;
         try {
             tcp.connect(address);
             top = layer.over(tcp);

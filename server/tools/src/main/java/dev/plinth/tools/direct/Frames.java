@@ -41,11 +41,11 @@ final class Frames {
         }
     }
 
-    private final Wire wire;
+    private final ByteTransport wire;
     private final ByteBuffer in = ByteBuffer.allocate(4 * PAYLOAD_MAX).limit(0);
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
 
-    Frames(Wire wire) {
+    Frames(ByteTransport wire) {
         this.wire = wire;
         out.writeBytes("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(US_ASCII));
     }

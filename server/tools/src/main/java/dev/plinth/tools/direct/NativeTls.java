@@ -2,8 +2,8 @@ package dev.plinth.tools.direct;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import dev.plinth.server.handshake.HandshakeVerifier;
 import dev.plinth.server.handshake.TlsEngine;
-import dev.plinth.server.handshake.Verifier;
 import dev.plinth.server.pem.PemKeys;
 import dev.plinth.server.x509.Identity;
 import io.netty.internal.tcnative.Buffer;
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * Netty's engine around it takes longer to start than all the rest of a command. One thread at a
  * time.
  */
-public final class NativeTls implements Wire {
+public final class NativeTls implements ByteTransport {
     private static final boolean IS_AVAILABLE = load();
 
     /** More than a record. */
@@ -36,14 +36,14 @@ public final class NativeTls implements Wire {
     /** As in Netty, the verifier sees only so many of the server's certificates. */
     private static final int CHAIN_LENGTH_MAX = 10;
 
-    private final Wire below;
+    private final ByteTransport below;
     private final ByteBuffer received = ByteBuffer.allocateDirect(BUFFER_BYTES).limit(0);
     private final ByteBuffer toSend = ByteBuffer.allocateDirect(BUFFER_BYTES);
     private final ByteBuffer plain = ByteBuffer.allocateDirect(BUFFER_BYTES);
     private final byte[] copy = new byte[BUFFER_BYTES];
     private final Session session;
 
-    private NativeTls(Wire below, Session session) {
+    private NativeTls(ByteTransport below, Session session) {
         this.below = below;
         this.session = session;
     }
@@ -90,9 +90,9 @@ public final class NativeTls implements Wire {
      * @param isName whether the host is a name and not an address
      */
     static NativeTls connect(
-            Wire below,
+            ByteTransport below,
             @Nullable Identity identity,
-            @Nullable Verifier verifier,
+            @Nullable HandshakeVerifier verifier,
             String host,
             boolean isName)
             throws IOException {
@@ -169,19 +169,20 @@ public final class NativeTls implements Wire {
 
     /** The native objects of a connection, and the check of the server's certificate. */
     private static final class Session extends CertificateVerifier {
-        private final @Nullable Verifier verifier;
+        private final @Nullable HandshakeVerifier verifier;
         private final String host;
         private long context;
         private long ssl;
         private long bio;
         private boolean isVerified;
 
-        private Session(@Nullable Verifier verifier, String host) {
+        private Session(@Nullable HandshakeVerifier verifier, String host) {
             this.verifier = verifier;
             this.host = host;
         }
 
-        static Session open(@Nullable Identity identity, @Nullable Verifier verifier, String host)
+        static Session open(
+                @Nullable Identity identity, @Nullable HandshakeVerifier verifier, String host)
                 throws SSLException {
             Session session = new Session(verifier, host);
             try {

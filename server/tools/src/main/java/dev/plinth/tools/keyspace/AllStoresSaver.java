@@ -8,7 +8,7 @@ import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.backup.SnapshotArchive;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.diagnostics.Layout;
-import dev.plinth.tools.keyspace.Members.Response;
+import dev.plinth.tools.keyspace.MemberConnections.Response;
 import dev.plinth.tools.text.SnapshotFile;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -37,7 +37,7 @@ public record AllStoresSaver(Invocation run) {
     public record Saved(String file, List<String> failed) {}
 
     public Saved save(String file, MainStore main) throws CallFailure, IOException {
-        try (Members members = new Members(run.flags(), run.settings());
+        try (MemberConnections members = new MemberConnections(run.flags(), run.settings());
                 SnapshotFile out = new SnapshotFile(run.directory(), file)) {
             // First, so that the main store's snapshot lists each keyspace that the file has.
             Response<MemberReport> first =

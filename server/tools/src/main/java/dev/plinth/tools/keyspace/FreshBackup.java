@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
  * Makes the backup of a keyspace reach the present. That of an idle one ends with its last change,
  * so it could not vouch for any later time.
  */
-record FreshBackup(Invocation run, Members members) {
+record FreshBackup(Invocation run, MemberConnections members) {
     private static final long WAIT_SECONDS = 10;
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -26,19 +26,20 @@ record FreshBackup(Invocation run, Members members) {
      *
      * @return false if the keyspace runs, but its backup has failed to reach the present
      */
-    boolean request(Members.Survey<MemberReport> survey, String id) {
+    boolean request(MemberConnections.Survey<MemberReport> survey, String id) {
         return request(survey, id, /* isOnlyIfNew= */ false);
     }
 
     /**
      * A keyspace that has just been restored has no newest state until its first copy is stored.
      */
-    void awaitFirstCopy(Members.Survey<MemberReport> survey, String id) {
+    void awaitFirstCopy(MemberConnections.Survey<MemberReport> survey, String id) {
         var _ = request(survey, id, /* isOnlyIfNew= */ true);
     }
 
-    private boolean request(Members.Survey<MemberReport> survey, String id, boolean isOnlyIfNew) {
-        for (Members.Response<MemberReport> response : survey.responses().values()) {
+    private boolean request(
+            MemberConnections.Survey<MemberReport> survey, String id, boolean isOnlyIfNew) {
+        for (MemberConnections.Response<MemberReport> response : survey.responses().values()) {
             if (response.document().replicas().stream()
                     .anyMatch(replica ->
                             replica.keyspaceId().equals(id)

@@ -8,7 +8,7 @@ import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.diagnostics.Layout;
-import dev.plinth.tools.diagnostics.Questions;
+import dev.plinth.tools.diagnostics.MemberRequests;
 import dev.plinth.tools.text.InputLines;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -44,7 +44,7 @@ public record Invocation(
                 directory,
                 flags.arguments().isEmpty()
                         ? ""
-                        : Questions.keyspaceName(flags.arguments().getFirst()));
+                        : MemberRequests.keyspaceName(flags.arguments().getFirst()));
     }
 
     /** Runs the subcommand that the flags belong to. */
@@ -53,8 +53,9 @@ public record Invocation(
         if (!flags.arguments().isEmpty() && name().isEmpty()) {
             throw new CommandFailure("the name of the keyspace is empty");
         }
-        try (Members members = new Members(flags, settings)) {
-            Editor editor = new Editor(this, members, new Announcements(console, layout));
+        try (MemberConnections members = new MemberConnections(flags, settings)) {
+            ChangeCommands editor =
+                    new ChangeCommands(this, members, new ChangeMessages(console, layout));
             switch (flags.command().name()) {
                 case "list" -> new Overview(this, members, layout).list();
                 case "status" -> new Overview(this, members, layout).status();
@@ -98,7 +99,7 @@ public record Invocation(
                         "nothing was changed; in a script, give --confirm " + name());
             }
         }
-        if (!Questions.keyspaceName(answer).equals(name())) {
+        if (!MemberRequests.keyspaceName(answer).equals(name())) {
             throw ToolFailure.error(
                     "nothing was changed, because \"%s\" is not %s"
                             .formatted(Layout.safe(answer), name()));

@@ -15,7 +15,7 @@ import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.diagnostics.BackupControl;
 import dev.plinth.tools.diagnostics.BackupControl.OfKeyspace;
 import dev.plinth.tools.diagnostics.Layout;
-import dev.plinth.tools.diagnostics.Questions;
+import dev.plinth.tools.diagnostics.MemberRequests;
 import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import java.util.ArrayList;
@@ -64,7 +64,7 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
 
     @Override
     public List<OfKeyspace> status() throws CallFailure {
-        try (Members members = new Members(flags, settings)) {
+        try (MemberConnections members = new MemberConnections(flags, settings)) {
             return inBatches(leaders(members), leader -> look(members, leader).result());
         }
     }
@@ -74,7 +74,7 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
             throws CallFailure {
         Map<String, Step> steps = new TreeMap<>();
         Map<Leader, Long> awaited = new ConcurrentHashMap<>();
-        try (Members members = new Members(flags, settings)) {
+        try (MemberConnections members = new MemberConnections(flags, settings)) {
             List<Leader> open = leaders(members);
             while (true) {
                 List<Step> round =
@@ -124,7 +124,7 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
      * @param awaited the index that each leader which was asked to hurry has to reach
      */
     private static Step hurry(
-            Members members, Leader leader, boolean isFull, Map<Leader, Long> awaited) {
+            MemberConnections members, Leader leader, boolean isFull, Map<Leader, Long> awaited) {
         String endpoint = leader.endpoint();
         long index = awaited.getOrDefault(leader, 0L);
         if (endpoint != null && index == 0) {
@@ -154,7 +154,7 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
         return new Step(new OfKeyspace(leader.name(), status, status.problems()), Stage.WAITING);
     }
 
-    private static Step look(Members members, Leader leader) {
+    private static Step look(MemberConnections members, Leader leader) {
         String endpoint = leader.endpoint();
         if (endpoint == null) {
             return Step.failed(
@@ -185,7 +185,7 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
     }
 
     private static BackupReport ask(
-            Members members,
+            MemberConnections members,
             String endpoint,
             Leader leader,
             MethodDescriptor<?, ?> method,
@@ -202,12 +202,12 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
     }
 
     /** A keyspace that is still being created has had no writes. */
-    private static List<Leader> leaders(Members members) throws CallFailure {
-        Members.Survey<MemberReport> survey =
+    private static List<Leader> leaders(MemberConnections members) throws CallFailure {
+        MemberConnections.Survey<MemberReport> survey =
                 members.reports(new MemberReport.Request("", MemberReport.Detail.REPLICAS));
         Map<String, String> endpoints = new HashMap<>();
         Map<String, String> silences = new HashMap<>();
-        for (Members.Response<MemberReport> response : survey.responses().values()) {
+        for (MemberConnections.Response<MemberReport> response : survey.responses().values()) {
             for (ReplicaReport replica : response.document().replicas()) {
                 String failure = survey.failures().get(replica.leader());
                 if (replica.role() == ReplicaReport.Role.LEADER) {
@@ -217,9 +217,9 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
                 }
             }
         }
-        return Members.best(
+        return MemberConnections.best(
                         survey.responses().values().stream()
-                                .map(Members.Response::document)
+                                .map(MemberConnections.Response::document)
                                 .toList())
                 .keyspaces()
                 .stream()
@@ -238,7 +238,7 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
         List<R> results = new ArrayList<>();
         for (int from = 0; from < leaders.size(); from += CALLS_AT_ONCE) {
             results.addAll(
-                    Questions.inParallel(
+                    MemberRequests.inParallel(
                             leaders.subList(from, Math.min(leaders.size(), from + CALLS_AT_ONCE)),
                             task));
         }

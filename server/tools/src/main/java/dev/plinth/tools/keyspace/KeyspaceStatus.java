@@ -40,11 +40,13 @@ record KeyspaceStatus(
      * @param reported its replicas, by the members' IDs
      */
     static KeyspaceStatus of(
-            KeyspaceEntry keyspace, Members.Survey<?> survey, Map<String, ReplicaReport> reported) {
+            KeyspaceEntry keyspace,
+            MemberConnections.Survey<?> survey,
+            Map<String, ReplicaReport> reported) {
         Set<String> problems = new LinkedHashSet<>();
         List<OnMember> members = new ArrayList<>();
         for (MemberReport.Member member : survey.members()) {
-            String name = Members.name(member);
+            String name = MemberConnections.name(member);
             ReplicaReport replica = reported.get(member.id());
             members.add(new OnMember(member.id(), name, replica));
             String failure = survey.failures().get(member.id());

@@ -27,7 +27,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** {@code keyspace list} and {@code keyspace status}. */
-record Overview(Invocation run, Members members, Layout layout) {
+record Overview(Invocation run, MemberConnections members, Layout layout) {
     private static final String NONE = "-";
     private static final int NAMES_MAX = 5;
 
@@ -115,12 +115,12 @@ record Overview(Invocation run, Members members, Layout layout) {
         if (name.equals(Catalog.MAIN)) {
             throw ToolFailure.error("for the main store, see plinth ctl doctor or endpoint status");
         }
-        Members.Survey<MemberReport> survey =
+        MemberConnections.Survey<MemberReport> survey =
                 members.reports(new MemberReport.Request(name, Detail.PROOF));
         MemberReport best =
-                Members.best(
+                MemberConnections.best(
                         survey.responses().values().stream()
-                                .map(Members.Response::document)
+                                .map(MemberConnections.Response::document)
                                 .toList());
         warnIfStale(best);
         if (!name.isEmpty()) {

@@ -16,7 +16,7 @@ import java.nio.channels.Channels;
 import java.util.Comparator;
 
 /** {@code keyspace snapshot}. */
-record SnapshotSaver(Invocation run, Members members, Layout layout) {
+record SnapshotSaver(Invocation run, MemberConnections members, Layout layout) {
     private record Saved(String keyspace, String file, long bytes) {}
 
     void save() throws CallFailure, RefusedException, IOException, ToolFailure {
@@ -48,16 +48,17 @@ record SnapshotSaver(Invocation run, Members members, Layout layout) {
     /** An endpoint whose replica has all acknowledged writes, or else the one that has the most. */
     private String source(String name) throws CallFailure, RefusedException {
         MemberReport.Request request = new MemberReport.Request(name, MemberReport.Detail.PROOF);
-        Members.Response<MemberReport> first = members.first(request);
+        MemberConnections.Response<MemberReport> first = members.first(request);
         String id = Lookup.live(first.document().keyspaces(), name, "").id();
         if (isProved(first.document(), id)) {
             return first.endpoint();
         }
-        Members.Response<MemberReport> best =
+        MemberConnections.Response<MemberReport> best =
                 members.reports(request).responses().values().stream()
                         .max(
-                                Comparator.comparing((Members.Response<MemberReport> one) ->
-                                                isProved(one.document(), id))
+                                Comparator.comparing(
+                                                (MemberConnections.Response<MemberReport> one) ->
+                                                        isProved(one.document(), id))
                                         .thenComparingLong(one -> revision(one.document(), id)))
                         .orElse(first);
         if (!isProved(best.document(), id) && revision(best.document(), id) > 0) {

@@ -8,7 +8,7 @@ import dev.plinth.keyspaces.admin.Transfer;
 import dev.plinth.keyspaces.admin.Transfer.Action;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.tools.client.CallFailure;
-import dev.plinth.tools.diagnostics.Questions;
+import dev.plinth.tools.diagnostics.MemberRequests;
 import dev.plinth.tools.text.WorkProgress;
 import io.grpc.Status;
 import java.io.IOException;
@@ -26,12 +26,12 @@ final class SnapshotTransfer implements AutoCloseable {
     private static final long PATIENCE_MILLIS = 45_000;
 
     private final Invocation run;
-    private final Members members;
+    private final MemberConnections members;
     private final String endpoint;
     private String id = "";
     private boolean isLeftOver;
 
-    SnapshotTransfer(Invocation run, Members members, String endpoint) {
+    SnapshotTransfer(Invocation run, MemberConnections members, String endpoint) {
         this.run = run;
         this.members = members;
         this.endpoint = endpoint;
@@ -65,7 +65,7 @@ final class SnapshotTransfer implements AutoCloseable {
             members.client(endpoint).stream(
                     KeyspaceCalls.SNAPSHOT,
                     InsightCalls.encode(new KeyspaceCalls.Named(run.name())),
-                    isLimited ? Questions.deadline(run.flags(), 0) : null,
+                    isLimited ? MemberRequests.deadline(run.flags(), 0) : null,
                     snapshot);
             return snapshot.checkedBytes();
         } catch (CallFailure e) {
@@ -121,7 +121,8 @@ final class SnapshotTransfer implements AutoCloseable {
                     KeyspaceCalls.TRANSFER,
                     PieceText.paste(new Transfer(action, run.name(), id, bytes, ""), base64),
                     Transfer.Progress.class,
-                    Questions.deadline(run.flags(), action == Action.CANCEL ? 0 : PATIENCE_MILLIS));
+                    MemberRequests.deadline(
+                            run.flags(), action == Action.CANCEL ? 0 : PATIENCE_MILLIS));
         } catch (CallFailure e) {
             // A member that has refused a step has ended the transfer.
             isLeftOver &= e.status().getCode() != Status.Code.UNKNOWN;

@@ -19,7 +19,7 @@ import dev.plinth.server.state.cluster.Membership;
 import dev.plinth.tools.backup.BackupKeyspaces;
 import dev.plinth.tools.backup.DatabaseBuilder;
 import dev.plinth.tools.backup.KeyspaceSource;
-import dev.plinth.tools.backup.LeftOut;
+import dev.plinth.tools.backup.MissingKeyspaces;
 import dev.plinth.tools.backup.RestoredAccess;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -67,12 +67,12 @@ record BackupRestore(UtilContext context) {
         }
         Path output = context.path(flags.text("output")).toAbsolutePath();
         writeSnapshot(source, output);
-        LeftOut.warn(
+        MissingKeyspaces.warn(
                 context.console(),
                 context.disk(),
                 output,
                 "Without --output, this command restores all stores; --from URL/keyspaces/NAME gives the file of one");
-        if (Catalog.EMPTY.equals(LeftOut.catalogOf(context.disk(), output))) {
+        if (Catalog.EMPTY.equals(MissingKeyspaces.catalogOf(context.disk(), output))) {
             RestoredAccess.beforeKeyspaces("the backup", source.archive().keyspaces())
                     .forEach(context.console()::error);
         }

@@ -3,7 +3,7 @@ package dev.plinth.tools.util;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
-import dev.plinth.tools.backup.LeftOut;
+import dev.plinth.tools.backup.MissingKeyspaces;
 import dev.plinth.tools.print.Table;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -242,7 +242,7 @@ final class RecoveryAdvice {
         List<String> names =
                 all.stream().filter(isMeant).map(KeyspaceSurvivors.Group::name).toList();
         if (!names.isEmpty()) {
-            line(format, LeftOut.names(names));
+            line(format, MissingKeyspaces.names(names));
         }
     }
 

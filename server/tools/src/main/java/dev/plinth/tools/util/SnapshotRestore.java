@@ -27,7 +27,7 @@ import dev.plinth.server.state.storage.RestoredDatabase;
 import dev.plinth.server.state.storage.RestoredMember;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.tools.backup.KeyspaceSource;
-import dev.plinth.tools.backup.LeftOut;
+import dev.plinth.tools.backup.MissingKeyspaces;
 import dev.plinth.tools.backup.RestoredAccess;
 import dev.plinth.tools.backup.SnapshotArchive;
 import dev.plinth.walio.WalOptions;
@@ -220,7 +220,7 @@ record SnapshotRestore(UtilContext context) {
         context.log().info("restored snapshot", places);
         // These come last, so that the lines of a thousand keyspaces do not hide them.
         listed.access().forEach(context.console()::error);
-        LeftOut.lines(listed.later()).forEach(context.console()::error);
+        MissingKeyspaces.lines(listed.later()).forEach(context.console()::error);
         warnOfSmallBump(result.worst(), bump);
         conclude(result, listed);
     }
@@ -253,7 +253,7 @@ record SnapshotRestore(UtilContext context) {
         }
         List<Keyspace> live = StoredCatalog.live(catalog);
         if (main.keyspaces() == null) {
-            LeftOut.warn(
+            MissingKeyspaces.warn(
                     context.console(),
                     live,
                     "They do not run until you bring each back with plinth ctl keyspace restore. A backup, or the file of snapshot save --all-stores, restores all at once");
@@ -346,7 +346,8 @@ record SnapshotRestore(UtilContext context) {
                                             count + (count == 1 ? " keyspace" : " keyspaces"),
                                             MemberIds.text(result.clusterId())));
         }
-        LeftOut.requireNone(result.missing(), listed.later().lost(), listed.source().fromFlags());
+        MissingKeyspaces.requireNone(
+                result.missing(), listed.later().lost(), listed.source().fromFlags());
     }
 
     /** The paths for the log, as the user wrote them. */

@@ -19,7 +19,7 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.observability.ByteSizes;
 import dev.plinth.server.state.snapshot.SavedSnapshot;
-import dev.plinth.tools.backup.LeftOut;
+import dev.plinth.tools.backup.MissingKeyspaces;
 import dev.plinth.tools.backup.SnapshotArchive;
 import java.io.EOFException;
 import java.io.IOException;
@@ -81,7 +81,7 @@ record SnapshotSummary(UtilContext context) {
                     path + ": bucket key: a value is not a key-value pair: " + e.getMessage());
         }
         context.print(flags, report);
-        LeftOut.warn(
+        MissingKeyspaces.warn(
                 context.console(),
                 context.disk(),
                 path,

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.Member;
 import dev.plinth.api.etcdserverpb.StatusResponse;
-import dev.plinth.server.diagnostics.Checkup;
 import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.diagnostics.Diagnosis.Severity;
+import dev.plinth.server.diagnostics.MemberFindings;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -27,13 +27,13 @@ class WayBackTest {
     }
 
     /** What the doctor makes of these members, which are called 1, 2 and so on. */
-    private static Findings doctor(WayBack... members) {
-        Map<String, Checkup> examined = new LinkedHashMap<>();
+    private static ClusterFindings doctor(WayBack... members) {
+        Map<String, MemberFindings> examined = new LinkedHashMap<>();
         for (WayBack member : members) {
             String id = String.valueOf(examined.size() + 1);
-            examined.put(id, new Checkup(id, "test", member.findings(), false, null));
+            examined.put(id, new MemberFindings(id, "test", member.findings(), false, null));
         }
-        return Findings.of(List.of(), examined, List.of());
+        return ClusterFindings.of(List.of(), examined, List.of());
     }
 
     @ParameterizedTest

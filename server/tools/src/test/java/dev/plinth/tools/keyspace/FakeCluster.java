@@ -25,7 +25,7 @@ import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.listener.ClientListener;
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.clients.listener.SocketLoops;
-import dev.plinth.server.diagnostics.Checkup;
+import dev.plinth.server.diagnostics.MemberFindings;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
@@ -160,7 +160,7 @@ final class FakeCluster implements AutoCloseable {
                     InsightCalls.DOCTOR,
                     (_, call) ->
                             InsightCalls.respond(
-                                    call, new Checkup("1", "test", List.of(), false, null)));
+                                    call, new MemberFindings("1", "test", List.of(), false, null)));
             listen(calls);
         }
 

@@ -1,6 +1,6 @@
 package dev.plinth.server.boot.discovery;
 
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.util.ArrayList;
@@ -104,6 +104,6 @@ public final class DnsNameService implements NameService {
 
     @Override
     public List<InetAddress> addresses(String host) throws IOException {
-        return List.of(Routes.addresses(host));
+        return List.of(RouteResolver.addresses(host));
     }
 }

@@ -1,13 +1,13 @@
 package dev.plinth.server.boot.formation;
 
 import dev.plinth.server.config.DiscoveryConfig;
-import dev.plinth.server.handshake.Dialer;
+import dev.plinth.server.handshake.DialingSslContext;
 import dev.plinth.server.handshake.TlsProfile;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.outbound.Endpoint;
 import dev.plinth.server.outbound.GrpcChannels;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
 import dev.plinth.server.tls.LoggingReloadListener;
 import dev.plinth.server.tls.TlsException;
@@ -31,7 +31,7 @@ import java.util.stream.Stream;
  */
 record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements AutoCloseable {
     /** Prepares the connection without connecting. */
-    static DiscoveryChannel open(DiscoveryConfig discovery, Routes routes, Log log)
+    static DiscoveryChannel open(DiscoveryConfig discovery, RouteResolver routes, Log log)
             throws StartException {
         boolean hasTls =
                 !discovery.isPlain()
@@ -76,7 +76,7 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
         return Math.clamp(millis, 0, Integer.MAX_VALUE);
     }
 
-    private static Dialer tls(DiscoveryConfig discovery, Log log) throws StartException {
+    private static DialingSslContext tls(DiscoveryConfig discovery, Log log) throws StartException {
         Path certificate = discovery.certificate();
         Path key = discovery.key();
         if ((certificate == null) != (key == null)) {
@@ -93,7 +93,7 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
                             discovery.authorities(),
                             discovery.skipsVerification(),
                             TlsProfile.Offer.GRPC);
-            return new Dialer(
+            return new DialingSslContext(
                     LoggingReloadListener.open(profile, InstantSource.system(), log),
                     why -> log.warn("cannot connect to the discovery service", "error", why));
         } catch (IOException | TlsException e) {

@@ -11,7 +11,7 @@ import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.state.cluster.MemberIds;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -23,10 +23,10 @@ import java.util.concurrent.TimeUnit;
 public final class InitialMembers {
     private final ServerConfig config;
     private final NameService names;
-    private final Routes routes;
+    private final RouteResolver routes;
     private final Log log;
 
-    public InitialMembers(ServerConfig config, NameService names, Routes routes, Log log) {
+    public InitialMembers(ServerConfig config, NameService names, RouteResolver routes, Log log) {
         this.routes = routes;
         this.config = config;
         this.names = names;

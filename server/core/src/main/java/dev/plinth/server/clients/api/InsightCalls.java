@@ -25,7 +25,7 @@ public final class InsightCalls {
     /** Takes an {@code InsightRequest}, and returns a {@code TrafficReport} after the interval. */
     public static final MethodDescriptor<StringValue, StringValue> TOP = method("Top");
 
-    /** Takes nothing, and returns a {@code Checkup}. */
+    /** Takes nothing, and returns a {@code MemberFindings}. */
     public static final MethodDescriptor<StringValue, StringValue> DOCTOR = method("Doctor");
 
     /** Takes nothing, and returns an {@code AutopilotStatus}. */

@@ -109,7 +109,8 @@ final class ResponseSizes {
                 readBytes(request.getFailureList(), view, checkpoint));
     }
 
-    private static long readBytes(List<RequestOp> ranges, ReadView view, CancellationCheck checkpoint) {
+    private static long readBytes(
+            List<RequestOp> ranges, ReadView view, CancellationCheck checkpoint) {
         long bytes = 0;
         for (RequestOp op : ranges) {
             checkpoint.pass();

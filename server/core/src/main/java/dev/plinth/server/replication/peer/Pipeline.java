@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.peer;
 
 import dev.plinth.raft.Message;
-import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.handshake.HandshakeErrors;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.replication.peer.http.PeerUrl;
@@ -118,7 +118,7 @@ final class Pipeline {
         }
         String reason =
                 response == null
-                        ? Reasons.ofConnection(failure)
+                        ? HandshakeErrors.ofConnection(failure)
                         : String.format(
                                 Locale.ROOT,
                                 "unexpected http status %d while posting to \"%s/raft\": %s",

@@ -3,7 +3,7 @@ package dev.plinth.server.replication.peer;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
-import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.handshake.HandshakeErrors;
 import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.replication.peer.http.PeerUrl;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -65,7 +65,7 @@ final class Prober {
                 http.get(url, "/raft/probing", _ -> {}, PERIOD_NANOS, RESPONSE_BYTES_MAX)
                         .whenComplete((response, failure) -> {
                             if (response == null) {
-                                unhealthy(url, Reasons.ofConnection(failure));
+                                unhealthy(url, HandshakeErrors.ofConnection(failure));
                             } else if (response.status() != 200) {
                                 unhealthy(url, response.status() + " " + response.text());
                             } else {

@@ -1,6 +1,6 @@
 package dev.plinth.server.replication.peer;
 
-import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.handshake.HandshakeErrors;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.PeerUrl;
 import io.netty.buffer.ByteBuf;
@@ -77,7 +77,7 @@ final class SnapshotUpload implements WritableByteChannel {
                 peerContext.dialer().connect(url, peerContext.dialer().nextLoop(), new Events());
         connecting.awaitUninterruptibly();
         if (!connecting.isSuccess()) {
-            throw new IOException(Reasons.ofConnection(connecting.cause()));
+            throw new IOException(HandshakeErrors.ofConnection(connecting.cause()));
         }
         channel = connecting.getNow();
         SnapshotTransfers settings = peerContext.snapshots();
@@ -278,7 +278,7 @@ final class SnapshotUpload implements WritableByteChannel {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            change(false, Reasons.ofConnection(cause));
+            change(false, HandshakeErrors.ofConnection(cause));
             var _ = context.close();
         }
 

@@ -2,7 +2,7 @@ package dev.plinth.server.replication.peer;
 
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
-import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.handshake.HandshakeErrors;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.peer.codec.StreamDecoder;
@@ -472,14 +472,14 @@ final class StreamReader {
                             "remote-peer-id",
                             MemberIds.text(memberId),
                             "error",
-                            Reasons.ofConnection(cause));
+                            HandshakeErrors.ofConnection(cause));
             var _ = context.close();
         }
 
         /** The connection could not be opened. */
         private void failed(Throwable cause) {
             urls.failed(url);
-            status.deactivate("dial " + kind.path(), Reasons.ofConnection(cause));
+            status.deactivate("dial " + kind.path(), HandshakeErrors.ofConnection(cause));
             if (isRefusal(cause)) {
                 refused.run();
             }

@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.peer;
 
 import dev.plinth.raft.Message;
-import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.handshake.HandshakeErrors;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.peer.codec.StreamEncoder;
 import dev.plinth.server.replication.peer.codec.StreamKind;
@@ -154,7 +154,7 @@ final class StreamWriter {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            lost(Reasons.ofConnection(cause));
+            lost(HandshakeErrors.ofConnection(cause));
         }
 
         private void lost(String reason) {

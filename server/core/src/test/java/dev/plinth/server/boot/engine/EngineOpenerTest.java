@@ -23,7 +23,7 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.replication.consensus.EntryLog;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberJson;
@@ -101,7 +101,8 @@ class EngineOpenerTest {
     void firstStartNamesTheV2FeatureThatItLacks(String flag, String feature) {
         ServerConfig asked = WholeMember.config(List.of(flag));
         assertThatThrownBy(() ->
-                        new InitialMembers(asked, DnsNameService.ofSystem(), Routes.DIRECT, log)
+                        new InitialMembers(
+                                        asked, DnsNameService.ofSystem(), RouteResolver.DIRECT, log)
                                 .found())
                 .hasMessageContaining(feature + ", which Plinth does not have; use ");
     }

@@ -10,7 +10,7 @@ import dev.plinth.raft.WireForm;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.outbound.Connector;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.peer.codec.StreamKind;
@@ -221,7 +221,7 @@ final class OldMessagesTest {
                     new PeerDialer(
                                     loops,
                                     new Connector(
-                                            Routes.DIRECT,
+                                            RouteResolver.DIRECT,
                                             new Sockets(
                                                     NioSocketChannel.class,
                                                     NioDomainSocketChannel.class,
@@ -273,7 +273,7 @@ final class OldMessagesTest {
         PeerDialer dialer =
                 new PeerDialer(
                         loops,
-                        new Connector(Routes.DIRECT, Sockets.ofSelector(10_000), null),
+                        new Connector(RouteResolver.DIRECT, Sockets.ofSelector(10_000), null),
                         null,
                         timeouts);
         PeerContext peerContext =

@@ -57,7 +57,7 @@ public final class SlowCallRecord implements SlowCallRecorder {
     private final ReentrantLock lock = new ReentrantLock();
 
     private final Durations recent = new Durations();
-    private final History history;
+    private final CallHistory history;
     private long collectedNanos;
     private long sampledNanos;
     private long dueNanos;
@@ -76,7 +76,7 @@ public final class SlowCallRecord implements SlowCallRecorder {
         overlaps = new Overlaps(timeline);
         collectedNanos = clock.monotonicNanos();
         sampledNanos = collectedNanos;
-        history = new History(collectedNanos);
+        history = new CallHistory(collectedNanos);
     }
 
     @Override
@@ -184,7 +184,7 @@ public final class SlowCallRecord implements SlowCallRecorder {
         collectedNanos = clock.monotonicNanos();
         boolean isIdle = fresh.count() == 0 && picked.isEmpty();
         // An idle member samples seldom, only to have a start for the next call's interval.
-        if (!isIdle || !hasTurned || collectedNanos - sampledNanos >= History.SLICE_NANOS) {
+        if (!isIdle || !hasTurned || collectedNanos - sampledNanos >= CallHistory.SLICE_NANOS) {
             sampledNanos = collectedNanos;
             probes.sample(overlaps, sampledNanos, /* isLeisurely= */ true);
         }

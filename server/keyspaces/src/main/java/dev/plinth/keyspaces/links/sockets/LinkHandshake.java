@@ -4,7 +4,7 @@ import dev.plinth.keyspaces.links.Connection;
 import dev.plinth.keyspaces.links.Dialer;
 import dev.plinth.keyspaces.links.Lane;
 import dev.plinth.keyspaces.links.Links;
-import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.handshake.HandshakeErrors;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.peer.http.PeerDialer;
 import dev.plinth.server.replication.peer.http.PeerExchange;
@@ -235,7 +235,7 @@ final class LinkHandshake implements Dialer {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            connection.closed(Reasons.ofConnection(cause));
+            connection.closed(HandshakeErrors.ofConnection(cause));
         }
     }
 }

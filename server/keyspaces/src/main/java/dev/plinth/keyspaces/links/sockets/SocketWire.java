@@ -3,7 +3,7 @@ package dev.plinth.keyspaces.links.sockets;
 import dev.plinth.keyspaces.links.Connection;
 import dev.plinth.keyspaces.links.Wire;
 import dev.plinth.server.clients.listener.SocketLoops;
-import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.handshake.HandshakeErrors;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -86,6 +86,6 @@ final class SocketWire extends ChannelInboundHandlerAdapter implements Wire {
         // TLS may pass on more, but our place in the stream is lost. A failed write gets here
         // while the session is writing, so the session ends after this task.
         isBroken = true;
-        channel.eventLoop().execute(() -> connection.closed(Reasons.ofConnection(cause)));
+        channel.eventLoop().execute(() -> connection.closed(HandshakeErrors.ofConnection(cause)));
     }
 }

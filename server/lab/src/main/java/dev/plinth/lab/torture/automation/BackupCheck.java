@@ -9,7 +9,7 @@ import dev.plinth.client.Maintenance.StoreHash;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.Put;
 import dev.plinth.lab.torture.cluster.BackupFolder;
-import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.ProcessReaper;
 import dev.plinth.lab.torture.cluster.StoreAccess;
 import dev.plinth.lab.torture.history.StoreCheck;
 import dev.plinth.lab.torture.traffic.TrafficContext;
@@ -57,7 +57,7 @@ public final class BackupCheck implements AutoCloseable {
     private final TrafficContext stage;
     private final BackupFolder backup;
     private final String launcher;
-    private final ProcessGuardian guardian;
+    private final ProcessReaper reaper;
     private final Path folder;
     private final RandomGenerator random;
     private final Map<Long, StoreHash> samples = new ConcurrentSkipListMap<>();
@@ -73,13 +73,13 @@ public final class BackupCheck implements AutoCloseable {
             TrafficContext stage,
             BackupFolder backup,
             String launcher,
-            ProcessGuardian guardian,
+            ProcessReaper reaper,
             Path folder,
             RandomGenerator random) {
         this.stage = stage;
         this.backup = backup;
         this.launcher = launcher;
-        this.guardian = guardian;
+        this.reaper = reaper;
         this.folder = folder;
         this.random = random;
         this.sampler = Thread.ofVirtual().name("hash-sampler").start(this::sample);
@@ -254,7 +254,7 @@ public final class BackupCheck implements AutoCloseable {
         command.addAll(List.of(words));
         Path errors = folder.resolve("util.log");
         Process process =
-                guardian.start(
+                reaper.start(
                         new ProcessBuilder(command)
                                 .redirectInput(new File("/dev/null"))
                                 .redirectError(errors.toFile()));

@@ -8,7 +8,7 @@ import dev.plinth.client.RetryPolicy;
 import dev.plinth.client.WatchCursor;
 import dev.plinth.client.WatchSignal;
 import dev.plinth.client.WatchSpec;
-import dev.plinth.lab.torture.cluster.Patience;
+import dev.plinth.lab.torture.cluster.Eventually;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.history.NumberedValues;
 import dev.plinth.lab.torture.history.StoreCheck;
@@ -64,7 +64,7 @@ public final class Prober implements AutoCloseable {
         this.clock = clock;
         this.onBug = onBug;
         String complaint =
-                Patience.await(() -> {
+                Eventually.await(() -> {
                     lease.set(members.getFirst().client().leases().grant(TTL).id());
                     return null;
                 });
@@ -163,7 +163,7 @@ public final class Prober implements AutoCloseable {
                                 .orElseThrow(() -> new IOException("the event did not come"));
             } while (!(signal instanceof WatchSignal.Batch));
         } catch (EtcdException.Compacted _) {
-            // The housekeeper was faster, and this is the right response.
+            // The maintenance traffic was faster, and this is the right response.
         }
     }
 

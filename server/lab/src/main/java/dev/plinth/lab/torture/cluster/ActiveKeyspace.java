@@ -21,11 +21,11 @@ public record ActiveKeyspace(KeyspaceEntry entry, List<TortureMember> members) {
      * Waits until it has exactly the cluster's members, and each of them knows that. No member may
      * be added or removed meanwhile.
      *
-     * @return what is still wrong when the {@link Patience} ends; otherwise null
+     * @return what is still wrong when the {@link Eventually} ends; otherwise null
      */
     public @Nullable String awaitWhole() throws InterruptedException {
         for (TortureMember member : members) {
-            String complaint = Patience.await(() -> flawAt(member));
+            String complaint = Eventually.await(() -> flawAt(member));
             if (complaint != null) {
                 return "keyspace %s at %s: %s".formatted(name(), member, complaint);
             }

@@ -9,7 +9,7 @@ import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.client.EtcdClient;
-import dev.plinth.tools.diagnostics.Questions;
+import dev.plinth.tools.diagnostics.MemberRequests;
 import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import java.io.IOException;
@@ -107,7 +107,7 @@ public record KeyspaceApi(TortureMember member) {
                         "");
         try (EtcdClient client = EtcdClient.connect(settings)) {
             Deadline deadline = Deadline.after(nanos, TimeUnit.NANOSECONDS);
-            return Questions.askKeyspaces(client, method, request, deadline, type);
+            return MemberRequests.askKeyspaces(client, method, request, deadline, type);
         } catch (CallFailure e) {
             throw new IOException(member + ": " + e.text(), e);
         }

@@ -34,7 +34,7 @@ public final class TortureCluster implements AutoCloseable {
     private final List<PrivateMount> disks = new ArrayList<>();
     private final FreePorts ports;
     private final List<String> flags;
-    private final Upkeep upkeep;
+    private final AutomationSettings automation;
     private final int voterCount;
     private final boolean hasKeyspaces;
     private int generation = 1;
@@ -59,16 +59,16 @@ public final class TortureCluster implements AutoCloseable {
             int replicaCount,
             int keyspaces,
             MemberLimits limits,
-            Upkeep upkeep,
+            AutomationSettings automation,
             int smallDisk,
             boolean freezesDisks,
             boolean isSecure,
             boolean limitsDisks,
-            ProcessGuardian guardian,
+            ProcessReaper reaper,
             BiConsumer<TortureMember, String> onDeath)
             throws IOException, InterruptedException {
         this.flags = flags(programs, limits);
-        this.upkeep = upkeep;
+        this.automation = automation;
         this.voterCount = programs.size() - replicaCount;
         Files.createDirectories(folder);
         this.hasKeyspaces = keyspaces > 0;
@@ -100,7 +100,7 @@ public final class TortureCluster implements AutoCloseable {
                                 hosts.get(i),
                                 ports.get(i * PORTS_PER_MEMBER),
                                 programs.get(i),
-                                guardian,
+                                reaper,
                                 disk,
                                 tls,
                                 log -> onDeath.accept(members.get(index), log)));
@@ -174,13 +174,13 @@ public final class TortureCluster implements AutoCloseable {
             all.add("--replica=true");
         }
         if (member.program().has("--autopilot")) {
-            all.addAll(upkeep.flags(members.indexOf(member)));
+            all.addAll(automation.flags(members.indexOf(member)));
         }
         return all;
     }
 
-    public Upkeep upkeep() {
-        return upkeep;
+    public AutomationSettings automation() {
+        return automation;
     }
 
     private void registerName(TortureMember member) {

@@ -48,7 +48,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     private final String host;
     private final StoreAccess main;
     private final MemberProgram program;
-    private final ProcessGuardian guardian;
+    private final ProcessReaper reaper;
     private final Consumer<String> onDeath;
     private final @Nullable PrivateMount disk;
     private final @Nullable ClusterTls tls;
@@ -89,7 +89,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             String host,
             int firstPort,
             MemberProgram program,
-            ProcessGuardian guardian,
+            ProcessReaper reaper,
             @Nullable PrivateMount disk,
             @Nullable ClusterTls tls,
             Consumer<String> onDeath) {
@@ -100,7 +100,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
                 firstPort);
         this.name = name;
         this.program = program;
-        this.guardian = guardian;
+        this.reaper = reaper;
         this.onDeath = onDeath;
         this.disk = disk;
         this.tls = tls;
@@ -242,7 +242,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
 
     @Override
     protected synchronized Process launch(ProcessBuilder builder) throws IOException {
-        Process started = guardian.start(builder);
+        Process started = reaper.start(builder);
         expect(started, false);
         return started;
     }
@@ -272,7 +272,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
                 throw new IOException(this + " has no process to take over from");
             }
             ProcessBuilder next = TakeOverRun.held(nextProcess(TakeOverRun.FLAGS), kill);
-            run = new TakeOverRun(this, expected, guardian.start(next));
+            run = new TakeOverRun(this, expected, reaper.start(next));
             isTakenOver = true;
         }
         Process left = run.old();

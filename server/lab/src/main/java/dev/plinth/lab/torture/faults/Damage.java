@@ -3,8 +3,8 @@ package dev.plinth.lab.torture.faults;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.ReplicaReport;
 import dev.plinth.lab.torture.cluster.ActiveKeyspace;
+import dev.plinth.lab.torture.cluster.Eventually;
 import dev.plinth.lab.torture.cluster.KeyspaceApi;
-import dev.plinth.lab.torture.cluster.Patience;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.tools.cluster.Folders;
 import java.io.IOException;
@@ -64,7 +64,7 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
         }
         KeyspaceApi api = new KeyspaceApi(victim);
         require(
-                Patience.await(() -> {
+                Eventually.await(() -> {
                     ReplicaReport replica = replica(api);
                     if (replica.role() == ReplicaReport.Role.STOPPED && !repairsItself) {
                         var _ = api.repair(keyspace.name());

@@ -253,7 +253,7 @@ public final class FaultRunner {
                 Flood.drain(cluster.members());
             }
             case BACKUP_OUTAGE -> {
-                BackupFolder backup = Objects.requireNonNull(cluster.upkeep().backup());
+                BackupFolder backup = Objects.requireNonNull(cluster.automation().backup());
                 backup.fail();
                 try {
                     waitOut(fault);
@@ -266,7 +266,7 @@ public final class FaultRunner {
                 try {
                     if (clock.getAsLong() < end) {
                         Damage.of(fault, keyspaces)
-                                .inflict(victim, cluster.upkeep().hasAutopilot());
+                                .inflict(victim, cluster.automation().hasAutopilot());
                         awaitServing(victim);
                     }
                 } finally {

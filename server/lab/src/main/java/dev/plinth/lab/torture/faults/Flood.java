@@ -5,8 +5,8 @@ import dev.plinth.client.Delete;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.Put;
 import dev.plinth.client.Reason;
+import dev.plinth.lab.torture.cluster.AutomationSettings;
 import dev.plinth.lab.torture.cluster.TortureMember;
-import dev.plinth.lab.torture.cluster.Upkeep;
 import dev.plinth.lab.torture.history.StoreCheck;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -17,7 +17,7 @@ public final class Flood {
     public static final int VALUE_BYTES = 256 << 10;
 
     private static final String ROOT = StoreCheck.UNRECORDED + "flood/";
-    private static final int PUTS_MAX = 5 * Upkeep.QUOTA_BYTES / VALUE_BYTES / 4;
+    private static final int PUTS_MAX = 5 * AutomationSettings.QUOTA_BYTES / VALUE_BYTES / 4;
     private static final long RETRY_MILLIS = 200;
 
     private Flood() {}

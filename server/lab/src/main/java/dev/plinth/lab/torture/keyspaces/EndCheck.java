@@ -5,7 +5,7 @@ import dev.plinth.client.Header;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.client.Range;
 import dev.plinth.lab.torture.cluster.ActiveKeyspace;
-import dev.plinth.lab.torture.cluster.Patience;
+import dev.plinth.lab.torture.cluster.Eventually;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.history.StoreCheck;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -23,7 +23,7 @@ record EndCheck(ActiveKeyspace keyspace) {
         if (flaw != null) {
             return flaw;
         }
-        String complaint = Patience.await(this::writeAndCompare);
+        String complaint = Eventually.await(this::writeAndCompare);
         return complaint == null ? null : "keyspace " + keyspace.name() + ": " + complaint;
     }
 

@@ -4,9 +4,9 @@ import dev.plinth.keyspaces.admin.KeyspaceEntry;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.lab.torture.cluster.ActiveKeyspace;
+import dev.plinth.lab.torture.cluster.Eventually;
 import dev.plinth.lab.torture.cluster.KeyspaceApi;
-import dev.plinth.lab.torture.cluster.Patience;
-import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.ProcessReaper;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.lab.torture.faults.FaultLog;
 import dev.plinth.lab.torture.history.Violations;
@@ -38,10 +38,10 @@ public final class KeyspaceRound implements AutoCloseable {
     private final List<TortureMember> members;
     private final Path folder;
     private final LongSupplier clock;
-    private final Journal journal;
+    private final OperatorLog journal;
     private final FreePorts ports;
     private final List<ActiveKeyspace> lasting = new ArrayList<>();
-    private final Map<TortureMember, Footprint> footprints = new HashMap<>();
+    private final Map<TortureMember, MemberResources> footprints = new HashMap<>();
     private final List<Tenant> tenants = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
     private final CountDownLatch stop = new CountDownLatch(1);
@@ -63,7 +63,7 @@ public final class KeyspaceRound implements AutoCloseable {
         this.members = members;
         this.folder = folder;
         this.clock = clock;
-        this.journal = new Journal(folder, violations, clock);
+        this.journal = new OperatorLog(folder, violations, clock);
         this.ports = FreePorts.reserve(count + (count + MORE_TENANTS) * Tenant.PORTS);
     }
 
@@ -76,14 +76,14 @@ public final class KeyspaceRound implements AutoCloseable {
         for (int i = 0; i < count; i++) {
             String name = "lasting" + (i + 1);
             int port = ports.get(i);
-            String complaint = Patience.await(() -> create(name, port));
+            String complaint = Eventually.await(() -> create(name, port));
             complaint = complaint == null ? lasting.getLast().awaitWhole() : complaint;
             if (complaint != null) {
                 throw new IOException("cannot create keyspace " + name + ": " + complaint);
             }
         }
         for (TortureMember member : members) {
-            footprints.put(member, Footprint.of(member));
+            footprints.put(member, MemberResources.of(member));
         }
         return List.copyOf(lasting);
     }
@@ -108,10 +108,10 @@ public final class KeyspaceRound implements AutoCloseable {
      */
     public void start(
             String launcher,
-            ProcessGuardian guardian,
+            ProcessReaper reaper,
             SplittableRandom random,
             Consumer<RuntimeException> onBug) {
-        SnapshotCommands commands = new SnapshotCommands(launcher, guardian);
+        SnapshotCommands commands = new SnapshotCommands(launcher, reaper);
         for (int i = 0; i < count + MORE_TENANTS; i++) {
             int port = ports.get(count + i * Tenant.PORTS);
             Tenant tenant =
@@ -145,12 +145,12 @@ public final class KeyspaceRound implements AutoCloseable {
     /** Checks all keyspaces, once all faults are over. Returns whether they serve. */
     public boolean settle() throws InterruptedException {
         for (Tenant tenant : tenants) {
-            if (!holds(RECOVERS, Patience.await(tenant::finish))) {
+            if (!holds(RECOVERS, Eventually.await(tenant::finish))) {
                 return false;
             }
         }
         List<KeyspaceEntry> active = new ArrayList<>();
-        if (!holds(RECOVERS, Patience.await(() -> listActive(active)))) {
+        if (!holds(RECOVERS, Eventually.await(() -> listActive(active)))) {
             return false;
         }
         for (KeyspaceEntry entry : active) {
@@ -182,7 +182,7 @@ public final class KeyspaceRound implements AutoCloseable {
      */
     public void checkLeaks() throws InterruptedException {
         String complaint =
-                Patience.await(() -> {
+                Eventually.await(() -> {
                     if (listed().size() > lasting.size()) {
                         for (Tenant tenant : tenants) {
                             tenant.leave();
@@ -195,9 +195,10 @@ public final class KeyspaceRound implements AutoCloseable {
 
     private @Nullable String leak() throws IOException {
         List<String> ids = lasting.stream().map(each -> each.entry().id()).toList();
-        for (Map.Entry<TortureMember, Footprint> before : footprints.entrySet()) {
+        for (Map.Entry<TortureMember, MemberResources> before : footprints.entrySet()) {
             String leak =
-                    Footprint.of(before.getKey()).leakSince(before.getValue(), ids, members.size());
+                    MemberResources.of(before.getKey())
+                            .leakSince(before.getValue(), ids, members.size());
             if (leak != null) {
                 return before.getKey() + ": " + leak;
             }

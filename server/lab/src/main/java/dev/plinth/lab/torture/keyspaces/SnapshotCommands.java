@@ -2,7 +2,7 @@ package dev.plinth.lab.torture.keyspaces;
 
 import com.google.protobuf.StringValue;
 import dev.plinth.keyspaces.admin.Outcome;
-import dev.plinth.lab.torture.cluster.ProcessGuardian;
+import dev.plinth.lab.torture.cluster.ProcessReaper;
 import dev.plinth.lab.torture.cluster.TortureMember;
 import dev.plinth.server.clients.api.InsightCalls;
 import java.io.IOException;
@@ -16,7 +16,7 @@ import java.util.List;
  * Makes keyspaces from a snapshot with {@code plinth ctl}, because the tool does part of that work.
  * A command that fails throws an {@link IOException} with its words.
  */
-record SnapshotCommands(String launcher, ProcessGuardian guardian) {
+record SnapshotCommands(String launcher, ProcessReaper reaper) {
     private static final Duration LIMIT = Duration.ofMinutes(2);
 
     Outcome create(TortureMember member, String name, Path snapshot, int port)
@@ -46,7 +46,7 @@ record SnapshotCommands(String launcher, ProcessGuardian guardian) {
         // The user's own settings are meant for another cluster.
         builder.environment().keySet().removeIf(name -> name.startsWith("ETCDCTL_"));
         builder.environment().put("TMPDIR", String.valueOf(snapshot.getParent()));
-        Process process = guardian.start(builder);
+        Process process = reaper.start(builder);
         try {
             if (!process.waitFor(LIMIT) || process.exitValue() != 0) {
                 throw new IOException(reason(Files.readString(errors)));

@@ -85,7 +85,7 @@ final class Tenant {
     private final List<TortureMember> members;
     private final SnapshotCommands commands;
     private final Path snapshotFile;
-    private final Journal journal;
+    private final OperatorLog journal;
     private final RandomGenerator random;
     private final TenantClient client;
     private final Expectations expected = new Expectations();
@@ -105,7 +105,7 @@ final class Tenant {
             List<TortureMember> members,
             SnapshotCommands commands,
             Path folder,
-            Journal journal,
+            OperatorLog journal,
             RandomGenerator random) {
         this.prefix = "tenant" + number + "-";
         this.firstPort = firstPort;

@@ -28,13 +28,13 @@ final class TenantClient {
 
     private static final Duration REFUSAL_LIMIT = Duration.ofMillis(500);
 
-    private final Journal journal;
+    private final OperatorLog journal;
     private long lastValue;
 
     /**
      * @param tenant 1 for the first
      */
-    TenantClient(int tenant, Journal journal) {
+    TenantClient(int tenant, OperatorLog journal) {
         this.journal = journal;
         this.lastValue = tenant * TENANT_STEP;
     }

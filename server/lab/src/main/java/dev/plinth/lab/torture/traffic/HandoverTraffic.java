@@ -3,7 +3,7 @@ package dev.plinth.lab.torture.traffic;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.Lease;
 import dev.plinth.lab.torture.history.ChangeLog;
-import dev.plinth.lab.torture.traffic.Itinerary.Stop;
+import dev.plinth.lab.torture.traffic.EndpointPicker.Stop;
 import java.time.Duration;
 import java.util.Locale;
 

@@ -35,7 +35,7 @@ final class LongKeyTraffic implements Traffic {
     private static final int DELETIONS = 10;
 
     private final ManyKeys small = new ManyKeys();
-    private final ByteAllowance allowance = new ByteAllowance();
+    private final WriteBudget allowance = new WriteBudget();
 
     @Override
     public boolean step(RecordingClient caller) {

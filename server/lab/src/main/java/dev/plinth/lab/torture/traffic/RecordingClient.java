@@ -40,7 +40,7 @@ public final class RecordingClient {
     private static final long CLIENT_STEP = 1_000_000_000_000L;
 
     private final int number;
-    private final Itinerary itinerary;
+    private final EndpointPicker picker;
     private final RandomGenerator random;
     private final LongSupplier clock;
     private final List<Operation> history = new ArrayList<>();
@@ -53,9 +53,9 @@ public final class RecordingClient {
      * @param clock nanoseconds since the start of the round
      */
     public RecordingClient(
-            int number, Itinerary itinerary, RandomGenerator random, LongSupplier clock) {
+            int number, EndpointPicker picker, RandomGenerator random, LongSupplier clock) {
         this.number = number;
-        this.itinerary = itinerary;
+        this.picker = picker;
         this.random = random;
         this.clock = clock;
         this.lastValue = number * CLIENT_STEP;
@@ -74,16 +74,16 @@ public final class RecordingClient {
         return stop().client();
     }
 
-    Itinerary.Stop stop() {
-        return itinerary.current();
+    EndpointPicker.Stop stop() {
+        return picker.current();
     }
 
-    Itinerary.Stop otherThan(String member) {
-        return itinerary.otherThan(member, now(), random);
+    EndpointPicker.Stop otherThan(String member) {
+        return picker.otherThan(member, now(), random);
     }
 
-    void moveTo(Itinerary.Stop stop) {
-        itinerary.moveTo(stop);
+    void moveTo(EndpointPicker.Stop stop) {
+        picker.moveTo(stop);
     }
 
     /** Turns to another member. Recorded calls do that by themselves. */
@@ -93,7 +93,7 @@ public final class RecordingClient {
 
     /** Turns away from a member that has failed a call. Recorded calls do that by themselves. */
     void failed() {
-        itinerary.failed(now());
+        picker.failed(now());
         moveOn();
     }
 

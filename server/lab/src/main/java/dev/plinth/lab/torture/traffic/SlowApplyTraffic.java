@@ -25,7 +25,7 @@ final class SlowApplyTraffic implements Traffic {
     private static final int WRITES = 85;
 
     private final ManyKeys compared = new ManyKeys();
-    private final ByteAllowance allowance = new ByteAllowance();
+    private final WriteBudget allowance = new WriteBudget();
     private volatile boolean onlyReads;
 
     @Override

@@ -28,7 +28,7 @@ class TortureMemberTest {
 
     private final CompletableFuture<String> death = new CompletableFuture<>();
     private Path pipe = Path.of("");
-    private ProcessGuardian guardian;
+    private ProcessReaper reaper;
     private TortureMember member;
 
     @BeforeEach
@@ -39,7 +39,7 @@ class TortureMemberTest {
         MemberProgram program =
                 new MemberProgram(
                         "shell", List.of("/bin/sh", "-c", SCRIPT, pipe.toString()), "", "");
-        guardian = new ProcessGuardian();
+        reaper = new ProcessReaper();
         int port = LoopbackPorts.free(4);
         member =
                 new TortureMember(
@@ -48,7 +48,7 @@ class TortureMemberTest {
                         "127.0.0.1",
                         port,
                         program,
-                        guardian,
+                        reaper,
                         null,
                         null,
                         death::complete);
@@ -58,7 +58,7 @@ class TortureMemberTest {
     @AfterEach
     void stop() throws IOException {
         member.close();
-        guardian.close();
+        reaper.close();
     }
 
     /** Lets the waiting process continue, and returns when it has written its last line. */

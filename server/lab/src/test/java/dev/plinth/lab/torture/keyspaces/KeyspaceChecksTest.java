@@ -124,12 +124,12 @@ class KeyspaceChecksTest {
     void findsLeaks() {
         List<String> own = List.of("/m1/keyspaces/shop.a/member/snap/db");
         List<String> many = Collections.nCopies(10_000, "x");
-        Footprint before = new Footprint(List.of("main"), own, own);
+        MemberResources before = new MemberResources(List.of("main"), own, own);
         assertThat(before.leakSince(before, List.of("a"), 3)).isNull();
         assertThat(before.leakSince(before, List.of("b"), 3)).contains("shop.a");
-        assertThat(new Footprint(many, own, own).leakSince(before, List.of("a"), 3))
+        assertThat(new MemberResources(many, own, own).leakSince(before, List.of("a"), 3))
                 .contains("1 threads");
-        assertThat(new Footprint(own, many, own).leakSince(before, List.of("a"), 3))
+        assertThat(new MemberResources(own, many, own).leakSince(before, List.of("a"), 3))
                 .contains("1 descriptors");
     }
 }

@@ -23,8 +23,8 @@ import dev.plinth.lab.torture.cluster.MemberLimits;
 import dev.plinth.lab.torture.faults.FaultLog;
 import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.history.Violations;
+import dev.plinth.lab.torture.traffic.EndpointPicker.Stop;
 import dev.plinth.lab.torture.traffic.HandoverTraffic.Use;
-import dev.plinth.lab.torture.traffic.Itinerary.Stop;
 import io.grpc.Server;
 import io.grpc.Status;
 import io.grpc.netty.NettyServerBuilder;
@@ -82,7 +82,7 @@ final class HandoverTrafficTest {
         RecordingClient caller =
                 new RecordingClient(
                         1,
-                        new Itinerary(List.of(new Stop("m1", client), new Stop("m2", client))),
+                        new EndpointPicker(List.of(new Stop("m1", client), new Stop("m2", client))),
                         new SplittableRandom(1),
                         () -> nowNanos);
         TrafficContext stage =

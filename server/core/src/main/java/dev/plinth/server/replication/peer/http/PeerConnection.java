@@ -1,6 +1,6 @@
 package dev.plinth.server.replication.peer.http;
 
-import dev.plinth.server.handshake.Reasons;
+import dev.plinth.server.handshake.HandshakeErrors;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.codec.http.DefaultFullHttpResponse;
@@ -106,7 +106,7 @@ public final class PeerConnection extends ChannelInboundHandlerAdapter {
                         "remote-address",
                         String.valueOf(context.channel().remoteAddress()),
                         "error",
-                        Reasons.ofConnection(cause));
+                        HandshakeErrors.ofConnection(cause));
         var _ = context.close();
     }
 }

@@ -2,7 +2,7 @@ package dev.plinth.server.replication.peer.http;
 
 import dev.plinth.server.outbound.Connector;
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
 import dev.plinth.server.tls.ClientTls;
 import dev.plinth.server.tls.TlsException;
@@ -60,7 +60,7 @@ public record PeerDialer(
         this(
                 group,
                 new Connector(
-                        Routes.DIRECT,
+                        RouteResolver.DIRECT,
                         new Sockets(channel, NioDomainSocketChannel.class, connectMillis, null),
                         null),
                 tls,

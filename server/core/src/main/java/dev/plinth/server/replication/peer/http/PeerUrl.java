@@ -1,7 +1,7 @@
 package dev.plinth.server.replication.peer.http;
 
 import dev.plinth.server.outbound.Endpoint;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import java.net.UnknownHostException;
 import java.util.Collection;
 import java.util.Set;
@@ -61,7 +61,7 @@ public record PeerUrl(
             PeerUrl url = PeerUrl.of(text);
             String host = url.host();
             try {
-                host = Routes.addresses(host)[0].getHostAddress();
+                host = RouteResolver.addresses(host)[0].getHostAddress();
             } catch (UnknownHostException _) {
                 // Compare it by name.
             }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.server.harness.ConnectProxy;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.outbound.Connector;
-import dev.plinth.server.outbound.Routes;
+import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -60,7 +60,7 @@ class PeerWaysTest {
     private PeerDialer dialer(Map<String, String> variables) {
         Connector connector =
                 new Connector(
-                        new Routes(variables, PeerWaysTest::find),
+                        new RouteResolver(variables, PeerWaysTest::find),
                         Sockets.ofSelector(30_000),
                         warnings::add);
         return new PeerDialer(loops, connector, null, PeerTimeouts.DEFAULT);

@@ -1,0 +1,174 @@
+package dev.plinth.mvcc;
+
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.backend.MetaKeys;
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.mvcc.codec.KeyValueView;
+import dev.plinth.mvcc.codec.RevisionKey;
+import dev.plinth.mvcc.error.StoreCorruptedException;
+import dev.plinth.mvcc.index.IndexLoader;
+import dev.plinth.mvcc.index.KeyIndex;
+import dev.plinth.mvcc.lease.Lessor;
+import dev.plinth.pagestore.Bucket;
+import dev.plinth.pagestore.ByteView;
+import dev.plinth.pagestore.Cursor;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.Scan;
+import java.util.Arrays;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+
+/**
+ * The store's state as read from a database. A single pass over the key bucket builds the index, or
+ * brings the saved one up to date.
+ *
+ * @param compactRevision revision of the last accepted compaction; -1 if there was none. History
+ *     below it may be incomplete, whether or not the compaction finished
+ * @param finishedCompactRevision revision of the last finished compaction; -1 if there was none
+ */
+record RestoredState(
+        PublishedState published,
+        SavedIndex saved,
+        long compactRevision,
+        long finishedCompactRevision) {
+    /** How often a replay lets the index reuse the nodes that it has replaced. */
+    private static final int REVISIONS_PER_PUBLICATION = 1000;
+
+    private interface Revisions {
+        void add(KeyValueView pair, long main, int sub, boolean tombstone);
+    }
+
+    static RestoredState from(Backend backend, Lessor lessor, StoreOptions options) {
+        long finished = compactionMark(backend, MetaKeys.finishedCompactRevision());
+        long accepted =
+                Math.max(finished, compactionMark(backend, MetaKeys.scheduledCompactRevision()));
+        Map<byte[], Long> leases = new TreeMap<>(Arrays::compareUnsigned);
+        SavedIndex saved = new SavedIndex(backend);
+        KeyIndex loaded = saved.load(leases);
+        KeyIndex index = loaded != null ? loaded : new KeyIndex(backend.epochs());
+        long last;
+        try {
+            last =
+                    loaded != null
+                            ? replay(backend, index, saved.revision(), leases)
+                            : build(backend, index, options, leases);
+        } catch (RuntimeException e) {
+            index.close();
+            saved.close();
+            throw e;
+        }
+        leases.forEach((key, lease) -> lessor.attachRestored(lease, key));
+        // If the newest revisions were tombstones, a compaction may have deleted them before a
+        // crash. The compaction's revision then makes sure that the store's revision does not go
+        // backwards.
+        long current = Math.max(Math.max(1, last), accepted);
+        return new RestoredState(
+                new PublishedState(backend, index, publish(backend, index), current),
+                saved,
+                accepted,
+                finished);
+    }
+
+    private static int publish(Backend backend, KeyIndex index) {
+        int root = index.publish();
+        index.published(backend.epochs().advance());
+        return root;
+    }
+
+    private static long build(
+            Backend backend, KeyIndex index, StoreOptions options, Map<byte[], Long> leases) {
+        try (ReadTransaction read = backend.flushedRead();
+                IndexLoader loader =
+                        new IndexLoader(
+                                index, options.restoreBytesMax(), options.sharedRestoreBytes())) {
+            Revisions collector =
+                    (pair, main, sub, tombstone) ->
+                            loader.add(
+                                    pair.segment(),
+                                    pair.keyOffset(),
+                                    pair.keyLength(),
+                                    main,
+                                    sub,
+                                    tombstone,
+                                    pair.create(),
+                                    pair.version());
+            long last = readRevisions(backend, read, 0, collector, leases);
+            loader.finish();
+            return last;
+        }
+    }
+
+    private static long replay(
+            Backend backend, KeyIndex index, long savedRevision, Map<byte[], Long> leases) {
+        long[] count = {0};
+        Revisions replayer =
+                (pair, main, sub, tombstone) -> {
+                    // Also before the first one, so that the next save can tell changed nodes from
+                    // loaded ones.
+                    if (count[0]++ % REVISIONS_PER_PUBLICATION == 0) {
+                        publish(backend, index);
+                    }
+                    index.replay(pair.key(), main, sub, tombstone, pair.create(), pair.version());
+                };
+        try (ReadTransaction read = backend.flushedRead()) {
+            return readRevisions(backend, read, savedRevision, replayer, leases);
+        }
+    }
+
+    private static long compactionMark(Backend backend, byte[] name) {
+        byte[] value = backend.get(SchemaBucket.META, name);
+        return value == null ? -1 : RevisionKey.mainOf(value);
+    }
+
+    /**
+     * Reads the entries after a revision, or all for 0. Returns the revision that it has reached.
+     */
+    private static long readRevisions(
+            Backend backend,
+            ReadTransaction read,
+            long after,
+            Revisions receiver,
+            Map<byte[], Long> leases) {
+        Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
+        // Not closed: clients will need the newest revisions first.
+        Cursor cursor = new Scan().cursor(bucket);
+        ByteView key = new ByteView();
+        ByteView value = new ByteView();
+        KeyValueView pair = new KeyValueView();
+        long last = after;
+        boolean more =
+                after == 0 ? cursor.first() : cursor.seek(RevisionKey.encode(after + 1, 0, false));
+        for (; more; more = cursor.next()) {
+            cursor.key(key);
+            cursor.value(value);
+            RevisionKey.check(key.segment(), key.offset(), key.length());
+            last = RevisionKey.main(key.segment(), key.offset());
+            int sub = RevisionKey.sub(key.segment(), key.offset());
+            boolean tombstone = RevisionKey.isTombstone(key.segment(), key.offset(), key.length());
+            pair.wrap(value.segment(), value.offset(), value.length());
+            // When a backup is restored with an increased revision (--bump-revision), an empty
+            // record marks that revision. It counts as a pair with an empty key, which no client
+            // can use. etcd keeps it and includes it in hashes.
+            if (pair.keyLength() == 0 && value.length() != 0) {
+                throw new StoreCorruptedException(
+                        String.format(
+                                Locale.ROOT,
+                                "bucket key, revision %d.%d: pair has no key",
+                                last,
+                                sub));
+            }
+            receiver.add(pair, last, sub, tombstone);
+            backend.indexSupport().count(1, value.length());
+            if (tombstone || pair.lease() == 0) {
+                if (!leases.isEmpty()) {
+                    leases.remove(pair.key());
+                }
+            } else {
+                leases.put(pair.key(), pair.lease());
+            }
+        }
+        return last;
+    }
+}

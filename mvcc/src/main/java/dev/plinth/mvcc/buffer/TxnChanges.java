@@ -1,0 +1,145 @@
+package dev.plinth.mvcc.buffer;
+
+import dev.plinth.mvcc.codec.KeyValueView;
+import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The changes of one write transaction, in order, with their positions in the write buffer. One
+ * object serves all transactions, so that the usual small ones allocate nothing. For a transaction
+ * that has spilled, it only counts the changes, and finds them in the buffer.
+ */
+public final class TxnChanges {
+    /** Arrays for more changes than this are not kept for the next transaction. */
+    static final int KEPT_MAX = 1024;
+
+    private byte[] @Nullable [] keys = new byte[8][];
+    private RevisionSegment[] segments = new RevisionSegment[8];
+    private int[] entries = new int[8];
+    private boolean[] tombstones = new boolean[8];
+    private long[] creates = new long[8];
+    private final KeyValueView parser = new KeyValueView();
+    private int count;
+
+    /** Set instead of the arrays, for a transaction that has spilled. */
+    private @Nullable RevisionBuffer buffer;
+
+    private long main;
+
+    /** Removes all changes. Afterwards, this object keeps no key and no segment in memory. */
+    public void clear() {
+        if (buffer == null) {
+            Arrays.fill(keys, 0, count, null);
+            Arrays.fill(segments, 0, count, null);
+        }
+        buffer = null;
+        count = 0;
+        if (keys.length > KEPT_MAX) {
+            resize(KEPT_MAX);
+        }
+    }
+
+    /** Adds a change. Do not modify {@code key} afterwards. */
+    public void add(
+            byte[] key, boolean tombstone, long create, RevisionSegment segment, int entry) {
+        if (count == keys.length) {
+            resize(count + count / 2);
+        }
+        // The keys of a large delete would take as much memory as its tombstones.
+        keys[count] = tombstone && count >= KEPT_MAX ? null : key;
+        segments[count] = segment;
+        entries[count] = entry;
+        tombstones[count] = tombstone;
+        creates[count] = create;
+        count++;
+    }
+
+    /**
+     * Adds the buffer's last change, for a transaction that has spilled. Forgets the keys and
+     * segments of the earlier ones, which would otherwise stay on the heap.
+     */
+    public void addSpilled(RevisionBuffer source, long revision) {
+        if (buffer == null) {
+            int known = count;
+            clear();
+            count = known;
+            buffer = source;
+            main = revision;
+        }
+        count++;
+    }
+
+    private RevisionSegment segment(int i) {
+        if (buffer == null) {
+            return segments[i];
+        }
+        RevisionSegment[] all = buffer.segments();
+        int low = 0;
+        int high = all.length - 1;
+        while (low < high) {
+            int middle = (low + high + 1) >>> 1;
+            if (all[middle].reaches(main, i)) {
+                low = middle;
+            } else {
+                high = middle - 1;
+            }
+        }
+        return all[low];
+    }
+
+    private int entry(RevisionSegment segment, int i) {
+        return buffer == null ? entries[i] : segment.entry(main, i);
+    }
+
+    private KeyValueView parse(int i) {
+        RevisionSegment segment = segment(i);
+        int entry = entry(segment, i);
+        return parser.wrap(segment.memory(entry), segment.offset(entry), segment.length(entry));
+    }
+
+    private void resize(int size) {
+        keys = Arrays.copyOf(keys, size);
+        segments = Arrays.copyOf(segments, size);
+        entries = Arrays.copyOf(entries, size);
+        tombstones = Arrays.copyOf(tombstones, size);
+        creates = Arrays.copyOf(creates, size);
+    }
+
+    /** For how many changes there is room without an allocation. */
+    int capacity() {
+        return keys.length;
+    }
+
+    public int count() {
+        return count;
+    }
+
+    public byte[] key(int i) {
+        byte[] key = buffer == null ? keys[i] : null;
+        return key != null ? key : parse(i).key();
+    }
+
+    public boolean isTombstone(int i) {
+        if (buffer == null) {
+            return tombstones[i];
+        }
+        RevisionSegment segment = segment(i);
+        return segment.isTombstone(entry(segment, i));
+    }
+
+    public long create(int i) {
+        return buffer == null ? creates[i] : parse(i).create();
+    }
+
+    /** Copies the encoded pair, {@link #length} bytes. */
+    public void copyTo(int i, byte[] target, int at) {
+        RevisionSegment segment = segment(i);
+        segment.copyTo(entry(segment, i), MemorySegment.ofArray(target), at);
+    }
+
+    public int length(int i) {
+        RevisionSegment segment = segment(i);
+        return segment.length(entry(segment, i));
+    }
+}

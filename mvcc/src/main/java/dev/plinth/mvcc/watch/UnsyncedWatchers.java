@@ -1,0 +1,109 @@
+package dev.plinth.mvcc.watch;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SequencedMap;
+import java.util.Set;
+
+/**
+ * The watchers that have fallen behind, in the order in which they are served: all in one queue,
+ * and again in a queue for each connection of each user. Guarded by the hub's lock.
+ */
+final class UnsyncedWatchers {
+    /** Whose watchers a stream has. */
+    record Owner(Object user, Object connection) {}
+
+    static final Owner ANYBODY = new Owner(new Object(), new Object());
+
+    private final Set<Watcher> all = new LinkedHashSet<>();
+    private final SequencedMap<Object, SequencedMap<Object, Set<Watcher>>> users =
+            new LinkedHashMap<>();
+
+    private static Owner ownerOf(Watcher watcher) {
+        return watcher.stream.owner;
+    }
+
+    int size() {
+        return all.size();
+    }
+
+    void add(Watcher watcher) {
+        Owner owner = ownerOf(watcher);
+        all.add(watcher);
+        users.computeIfAbsent(owner.user(), _ -> new LinkedHashMap<>())
+                .computeIfAbsent(owner.connection(), _ -> new LinkedHashSet<>())
+                .add(watcher);
+    }
+
+    void remove(Watcher watcher) {
+        if (!all.remove(watcher)) {
+            return;
+        }
+        Owner owner = ownerOf(watcher);
+        Map<Object, Set<Watcher>> connections = connectionsOf(owner);
+        Set<Watcher> own = queueOf(owner);
+        own.remove(watcher);
+        if (own.isEmpty()) {
+            connections.remove(owner.connection());
+        }
+        if (connections.isEmpty()) {
+            users.remove(owner.user());
+        }
+    }
+
+    /** Its user and its connection keep their places. */
+    void moveToEnd(Watcher watcher) {
+        all.remove(watcher);
+        all.add(watcher);
+        Set<Watcher> own = queueOf(ownerOf(watcher));
+        own.remove(watcher);
+        own.add(watcher);
+    }
+
+    private SequencedMap<Object, Set<Watcher>> connectionsOf(Owner owner) {
+        return Objects.requireNonNull(users.get(owner.user()));
+    }
+
+    private Set<Watcher> queueOf(Owner owner) {
+        return Objects.requireNonNull(connectionsOf(owner).get(owner.connection()));
+    }
+
+    /** The first watchers that can take events, whoever owns them. */
+    List<Watcher> first(int countMax) {
+        return withRoom(all, countMax);
+    }
+
+    /** The same of the next connection of the next user. Both then go to the end. */
+    List<Watcher> ofNextClient(int countMax) {
+        for (SequencedMap<Object, Set<Watcher>> connections : users.values()) {
+            for (Set<Watcher> own : connections.values()) {
+                List<Watcher> found = withRoom(own, countMax);
+                if (!found.isEmpty()) {
+                    Owner owner = ownerOf(found.getFirst());
+                    connections.putLast(owner.connection(), own);
+                    users.putLast(owner.user(), connections);
+                    return found;
+                }
+            }
+        }
+        return List.of();
+    }
+
+    private static List<Watcher> withRoom(Collection<Watcher> queue, int countMax) {
+        List<Watcher> found = new ArrayList<>();
+        for (Watcher watcher : queue) {
+            if (found.size() == countMax) {
+                break;
+            }
+            if (!watcher.waitsForHeap && (!watcher.waitsForRoom || !watcher.stream.isBlocked())) {
+                found.add(watcher);
+            }
+        }
+        return found;
+    }
+}

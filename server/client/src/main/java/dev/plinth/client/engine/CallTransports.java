@@ -1,0 +1,134 @@
+package dev.plinth.client.engine;
+
+import io.grpc.Status;
+import java.io.IOException;
+import java.security.GeneralSecurityException;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What carries the calls of a client: a {@link Shortcut} for as long as that is enough, and then
+ * the {@link Connection}. Thread-safe.
+ */
+final class CallTransports implements AutoCloseable {
+    private final EngineSettings settings;
+    private volatile @Nullable Connection connection;
+
+    /** Null while a call uses it, and after it was given up. */
+    private @Nullable Shortcut shortcut;
+
+    /** For a connection that follows a shortcut. */
+    private @Nullable EventLoops loops;
+
+    private volatile boolean isClosed;
+
+    CallTransports(EngineSettings settings, Connection connection) {
+        this.settings = settings;
+        this.connection = connection;
+    }
+
+    CallTransports(EngineSettings settings, Shortcut shortcut) {
+        this.settings = settings;
+        this.shortcut = shortcut;
+    }
+
+    boolean hasConnection() {
+        return connection != null;
+    }
+
+    /** Makes a call on the shortcut. Returns null if the connection must make it. */
+    <A> Shortcut.@Nullable Outcome<A> tryShortcut(
+            Function<Shortcut, Shortcut.@Nullable Outcome<A>> call) {
+        Shortcut taken = take();
+        if (taken == null) {
+            return null;
+        }
+        Shortcut.Outcome<A> outcome = null;
+        try {
+            outcome = call.apply(taken);
+            return outcome;
+        } finally {
+            if (outcome == null || !putBack(taken)) {
+                taken.close();
+            }
+        }
+    }
+
+    private synchronized @Nullable Shortcut take() {
+        Shortcut taken = shortcut;
+        shortcut = null;
+        return taken;
+    }
+
+    private synchronized boolean putBack(Shortcut taken) {
+        shortcut = isClosed || hasConnection() ? null : taken;
+        return shortcut != null;
+    }
+
+    void leaveShortcut() {
+        Shortcut taken = take();
+        if (taken != null) {
+            taken.close();
+        }
+    }
+
+    /**
+     * Returns the connection, which replaces the shortcut.
+     *
+     * @throws IllegalStateException if a file for TLS has become unusable since the client was made
+     */
+    Connection connection() {
+        Connection open = connection;
+        return open == null ? open() : open;
+    }
+
+    private synchronized Connection open() {
+        Connection open = connection;
+        if (open == null) {
+            leaveShortcut();
+            loops = loops == null ? EventLoops.selector() : loops;
+            try {
+                open = Connection.open(settings, loops);
+            } catch (IOException | GeneralSecurityException e) {
+                throw new IllegalStateException(e.toString(), e);
+            }
+            connection = open;
+            if (isClosed) {
+                close();
+            }
+        }
+        return open;
+    }
+
+    int servers() {
+        Connection open = connection;
+        return (open == null ? settings.endpoints() : open.endpoints().current()).size();
+    }
+
+    /** See {@link Connection#explained}. */
+    Status explained(Status status) {
+        Connection open = connection;
+        return open == null ? status : open.explained(status);
+    }
+
+    boolean isClosed() {
+        return isClosed;
+    }
+
+    @Override
+    public void close() {
+        EventLoops own;
+        synchronized (this) {
+            isClosed = true;
+            own = loops;
+        }
+        leaveShortcut();
+        Connection open = connection;
+        if (open != null) {
+            open.close();
+        }
+        if (own != null) {
+            own.close();
+        }
+    }
+}

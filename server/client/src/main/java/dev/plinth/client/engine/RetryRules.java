@@ -1,0 +1,96 @@
+package dev.plinth.client.engine;
+
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.server.error.EtcdError;
+import io.grpc.Status;
+import io.grpc.Status.Code;
+import java.util.List;
+import java.util.Set;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which failed calls are retried, how often, and after what pause. The client first tries
+ * as many servers as form a quorum, without a pause; then it pauses.
+ *
+ * @param attemptsMax number of attempts including the first, at least 1
+ * @param pauseNanos time between rounds
+ * @param jitter fraction by which the pause varies, from 0 to 1
+ * @param awaitsStart whether to retry calls that a member rejected because it has just started and
+ *     does not know the cluster version yet
+ */
+public record RetryRules(int attemptsMax, long pauseNanos, double jitter, boolean awaitsStart) {
+    /**
+     * Methods that do no harm if they run twice. If a lease is granted twice, the unused one
+     * expires.
+     */
+    private static final Set<String> REPEATABLE =
+            Set.of(
+                    "etcdserverpb.KV/Range",
+                    "etcdserverpb.Lease/LeaseTimeToLive",
+                    "etcdserverpb.Lease/LeaseLeases",
+                    "etcdserverpb.Lease/LeaseKeepAlive",
+                    "etcdserverpb.Lease/LeaseGrant",
+                    "etcdserverpb.Lease/LeaseRevoke",
+                    "etcdserverpb.Cluster/MemberList",
+                    "etcdserverpb.Maintenance/Status",
+                    "etcdserverpb.Maintenance/Hash",
+                    "etcdserverpb.Maintenance/HashKV",
+                    "etcdserverpb.Maintenance/Alarm",
+                    "etcdserverpb.Maintenance/MoveLeader",
+                    "etcdserverpb.Auth/Authenticate",
+                    "etcdserverpb.Auth/AuthStatus",
+                    "etcdserverpb.Auth/UserList",
+                    "etcdserverpb.Auth/UserGet",
+                    "etcdserverpb.Auth/RoleList",
+                    "etcdserverpb.Auth/RoleGet");
+
+    static boolean isRepeatable(String fullMethodName, Object request) {
+        return REPEATABLE.contains(fullMethodName)
+                || (request instanceof TxnRequest txn && isReadOnly(txn));
+    }
+
+    private static boolean isReadOnly(TxnRequest txn) {
+        return isReadOnly(txn.getSuccessList()) && isReadOnly(txn.getFailureList());
+    }
+
+    private static boolean isReadOnly(List<RequestOp> operations) {
+        return operations.stream()
+                .allMatch(operation ->
+                        operation.hasRequestRange()
+                                || (operation.hasRequestTxn()
+                                        && isReadOnly(operation.getRequestTxn())));
+    }
+
+    /**
+     * Whether a failed call may be retried.
+     *
+     * @param isHarmless whether the method may run twice or the call was never sent
+     * @param endpoints number of servers. A learner rejects a call before it does anything, so
+     *     another server may take it
+     */
+    boolean isAllowed(boolean isHarmless, Status failure, int endpoints) {
+        return switch (EtcdError.of(failure.getDescription())) {
+            case NOT_SUPPORTED_FOR_LEARNER -> endpoints > 1;
+            case NOT_CAPABLE -> awaitsStart;
+            default -> isHarmless && failure.getCode() == Code.UNAVAILABLE;
+        };
+    }
+
+    /** Whether a new token may solve the problem that this error text describes. */
+    public static boolean wantsToken(@Nullable String refusal) {
+        return switch (EtcdError.of(refusal)) {
+            case INVALID_AUTH_TOKEN, AUTH_REVISION_OLD, USER_NAME_EMPTY -> true;
+            default -> false;
+        };
+    }
+
+    /** Returns how long to wait after an attempt; the first attempt has the number 1. */
+    long pauseNanos(int attempts, int endpoints, RandomGenerator random) {
+        int quorum = endpoints / 2 + 1;
+        return attempts % quorum != 0
+                ? 0
+                : (long) (pauseNanos * (1 + jitter * (2 * random.nextDouble() - 1)));
+    }
+}

@@ -1,0 +1,212 @@
+package dev.plinth.server.handshake;
+
+import dev.plinth.server.x509.Identity;
+import dev.plinth.server.x509.RefusedCertificate;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLSessionContext;
+
+/**
+ * TLS for the side that connects. It is a context, because gRPC takes nothing else, but each engine
+ * comes from the files as they are now. It also remembers why handshakes fail, which gRPC does not
+ * tell a call that waits for a connection.
+ *
+ * <p>Thread-safe.
+ */
+public final class DialingSslContext extends SslContext {
+    /** Servers that have left the cluster never succeed again, so their entries are bounded. */
+    private static final int SERVERS_MAX = 64;
+
+    private static final Pattern WITH_PORT = Pattern.compile("([^:]*):(\\d{1,5})");
+
+    private final ReloadingTlsContext side;
+    private final SslContext first;
+    private final Consumer<String> onFailure;
+    private volatile Runnable onFallback = () -> {};
+
+    /** Why the last connection to each server failed. */
+    private final Map<String, String> failures = new ConcurrentHashMap<>();
+
+    /**
+     * Creates the context.
+     *
+     * @param onFailure learns why a server cannot be reached; not again while the reason stays
+     */
+    public DialingSslContext(ReloadingTlsContext side, Consumer<String> onFailure)
+            throws SSLException {
+        this.side = side;
+        this.first = side.context("");
+        this.onFailure = onFailure;
+    }
+
+    /** Sets what to do when a connection has failed that should be tried again at once. */
+    public void onFallback(Runnable reconnect) {
+        onFallback = reconnect;
+    }
+
+    public ReloadingTlsContext side() {
+        return side;
+    }
+
+    /** Why servers cannot be reached at present, one message for each. */
+    public List<String> failures() {
+        return failures.values().stream().sorted().toList();
+    }
+
+    /** Watches a new connection, whose TLS handler may be added later. Returns the connection. */
+    public <C extends Channel> C watch(C connection) {
+        connection.pipeline().addFirst(new AwaitsHandler());
+        return connection;
+    }
+
+    @Override
+    public SSLEngine newEngine(ByteBufAllocator alloc, String host, int port) {
+        // gRPC passes host and port together if java.net.URI cannot separate them, as in etcd_1:1.
+        Matcher both = WITH_PORT.matcher(host);
+        if (port < 0 && both.matches()) {
+            return newEngine(alloc, both.group(1), Integer.parseInt(both.group(2)));
+        }
+        String name = host.isEmpty() ? "localhost" : host;
+        try {
+            return side.context(name + ":" + port).newEngine(alloc, name, port);
+        } catch (SSLException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Override
+    public SSLEngine newEngine(ByteBufAllocator alloc) {
+        throw new UnsupportedOperationException("a server cannot be verified without its name");
+    }
+
+    @Override
+    public boolean isClient() {
+        return true;
+    }
+
+    @Override
+    public List<String> cipherSuites() {
+        return first.cipherSuites();
+    }
+
+    @Override
+    @SuppressWarnings("deprecation") // gRPC looks here for HTTP/2
+    public io.netty.handler.ssl.ApplicationProtocolNegotiator applicationProtocolNegotiator() {
+        return first.applicationProtocolNegotiator();
+    }
+
+    @Override
+    public SSLSessionContext sessionContext() {
+        return first.sessionContext();
+    }
+
+    private void failed(String server, Throwable cause) {
+        String reason = HandshakeErrors.ofHandshake(cause);
+        if (reason.startsWith(Alerts.REMOTE)) {
+            Identity own = side.identity();
+            RefusedCertificate flaw = own == null ? null : side.flaw(own);
+            reason =
+                    "the server refused the handshake (%s), and its log says why; client certificate: %s%s"
+                            .formatted(
+                                    reason,
+                                    own == null ? "none" : own,
+                                    flaw == null ? "" : "; " + flaw.getMessage());
+        }
+        String message = "TLS with " + server.replaceFirst(":0$", "") + " failed: " + reason;
+        if (failures.size() >= SERVERS_MAX) {
+            failures.clear();
+        }
+        String before = failures.put(server, message);
+        // Some reasons contain the current time.
+        if (before == null || !before.replaceAll("\\d", "").equals(message.replaceAll("\\d", ""))) {
+            onFailure.accept(message);
+        }
+    }
+
+    /** By the time that the server responds, the TLS handler is there. */
+    private final class AwaitsHandler extends ChannelInboundHandlerAdapter {
+        @Override
+        public void channelRead(ChannelHandlerContext ctx, Object message) {
+            ChannelHandlerContext tls = ctx.pipeline().context(SslHandler.class);
+            if (tls != null) {
+                ctx.pipeline()
+                        .addAfter(
+                                tls.name(),
+                                null,
+                                new Outcome(((SslHandler) tls.handler()).engine()))
+                        .remove(this);
+            }
+            ctx.fireChannelRead(message);
+        }
+    }
+
+    /**
+     * Stays until the first data arrives. In TLS 1.3, a server refuses a certificate only after the
+     * client's handshake has succeeded.
+     */
+    private final class Outcome extends ChannelInboundHandlerAdapter {
+        /** As {@link #newEngine} has named it. The connection's address may be that of a proxy. */
+        private final String server;
+
+        private final SSLEngine engine;
+        private boolean isEstablished;
+        private boolean hasFailed;
+
+        Outcome(SSLEngine engine) {
+            this.server = engine.getPeerHost() + ":" + engine.getPeerPort();
+            this.engine = engine;
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext ctx, Object message) {
+            failures.remove(server);
+            ctx.pipeline().remove(this);
+            ctx.fireChannelRead(message);
+        }
+
+        @Override
+        public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
+            if (event instanceof SslHandshakeCompletionEvent handshake) {
+                if (handshake.isSuccess()) {
+                    isEstablished = true;
+                    side.fallbacks().succeeded(server, engine);
+                } else {
+                    note(ctx, handshake.cause());
+                }
+            }
+            ctx.fireUserEventTriggered(event);
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            note(ctx, cause);
+            ctx.fireExceptionCaught(cause);
+        }
+
+        private void note(ChannelHandlerContext ctx, Throwable cause) {
+            if (hasFailed || HandshakeErrors.find(cause, SSLException.class) == null) {
+                return;
+            }
+            hasFailed = true;
+            if (!isEstablished && side.fallbacks().failed(server, engine, cause)) {
+                ctx.channel().closeFuture().addListener(_ -> ctx.executor().execute(onFallback));
+            } else {
+                failed(server, cause);
+            }
+        }
+    }
+}

@@ -1,0 +1,73 @@
+package dev.plinth.server.handshake;
+
+import dev.plinth.server.x509.RefusedCertificate;
+import io.netty.handler.ssl.NotSslRecordException;
+import io.netty.handler.ssl.SslHandshakeTimeoutException;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.LinkedHashMap;
+import java.util.SequencedMap;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLPeerUnverifiedException;
+
+/**
+ * The hosts whose next connection gets the JDK's engine, because their certificate may not suit
+ * BoringSSL. A handshake cannot change engines halfway, and when BoringSSL fails we have not seen
+ * the certificate. A wrong guess only costs speed, since both engines have the same verifier.
+ *
+ * <p>Thread-safe.
+ */
+public final class EngineFallbacks {
+    /** Longer than gRPC's longest pause between two attempts. */
+    private static final Duration SUSPICION = Duration.ofMinutes(3);
+
+    private static final int HOSTS_MAX = 4096;
+
+    private final InstantSource clock;
+    private final SequencedMap<String, Instant> until = new LinkedHashMap<>();
+
+    EngineFallbacks(InstantSource clock) {
+        this.clock = clock;
+    }
+
+    synchronized boolean contains(String host) {
+        return clock.instant().isBefore(until.getOrDefault(host, Instant.MIN));
+    }
+
+    /** Notes a failed handshake. Returns whether the next one may succeed with the other engine. */
+    public boolean failed(String host, SSLEngine engine, Throwable cause) {
+        SSLException failure = HandshakeErrors.find(cause, SSLException.class);
+        if (TlsEngine.of(engine) == TlsEngine.JDK
+                || failure == null
+                || failure instanceof NotSslRecordException
+                || failure instanceof SslHandshakeTimeoutException
+                || HandshakeErrors.find(cause, RefusedCertificate.class) != null) {
+            return false;
+        }
+        put(host, clock.instant().plus(SUSPICION));
+        return true;
+    }
+
+    /** Notes a successful handshake, whose certificate may confirm the suspicion. */
+    public void succeeded(String host, SSLEngine engine) {
+        try {
+            if (TlsEngine.of(engine) == TlsEngine.JDK
+                    && !TlsEngine.suitsBoringSsl(
+                            (X509Certificate) engine.getSession().getPeerCertificates()[0])) {
+                put(host, Instant.MAX);
+            }
+        } catch (SSLPeerUnverifiedException _) {
+            // It has no certificate.
+        }
+    }
+
+    private synchronized void put(String host, Instant end) {
+        until.putLast(host, end);
+        if (until.size() > HOSTS_MAX) {
+            until.pollFirstEntry();
+        }
+    }
+}

@@ -1,0 +1,93 @@
+package dev.plinth.server.handshake;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.ByteToMessageDecoder;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.util.concurrent.ScheduledFuture;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses the engine for a client that must show a certificate, and then gives way to the TLS
+ * handler. BoringSSL may refuse a good certificate, and only the next connection then gets the
+ * JDK's engine. gRPC clients and members connect again by themselves, but curl and browsers do not,
+ * so they get the JDK's engine at once. The protocols in the first record tell them apart.
+ */
+public final class EngineSelector extends ByteToMessageDecoder {
+    private static final int HEADER_BYTES = 5;
+    private static final int LENGTH_AT = 3;
+    private static final byte HANDSHAKE = 22;
+
+    /** The ALPN extension with nothing but HTTP/2. */
+    private static final String ONLY_HTTP2 = "\0\20\0\5\0\3\2h2";
+
+    private final ReloadingTlsContext side;
+    private final boolean isForPeers;
+    private final String host;
+    private final long handshakeMillis;
+    private @Nullable ScheduledFuture<?> timeout;
+
+    /**
+     * Creates the handler for one accepted connection.
+     *
+     * @param host the client, as {@link EngineFallbacks} knows it
+     * @param handshakeMillis time limit for the whole handshake
+     */
+    public EngineSelector(
+            ReloadingTlsContext side, boolean isForPeers, String host, long handshakeMillis) {
+        this.host = host;
+        this.handshakeMillis = handshakeMillis;
+        this.side = side;
+        this.isForPeers = isForPeers;
+    }
+
+    @Override
+    public void handlerAdded(ChannelHandlerContext ctx) {
+        timeout =
+                ctx.executor()
+                        .schedule(
+                                () -> {
+                                    var _ = ctx.close();
+                                },
+                                handshakeMillis,
+                                TimeUnit.MILLISECONDS);
+    }
+
+    @Override
+    protected void handlerRemoved0(ChannelHandlerContext ctx) {
+        if (timeout != null) {
+            timeout.cancel(false);
+        }
+    }
+
+    @Override
+    protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out)
+            throws SSLException {
+        int start = in.readerIndex();
+        if (in.readableBytes() < HEADER_BYTES
+                || (in.getByte(start) == HANDSHAKE
+                        && in.readableBytes()
+                                < HEADER_BYTES + in.getUnsignedShort(start + LENGTH_AT))) {
+            return;
+        }
+        boolean connectsAgain =
+                isForPeers ? !has(in, "http/1.1") : has(in, ONLY_HTTP2) || has(in, "grpc-exp");
+        SslContext context = connectsAgain ? side.context(host) : side.jdkContext();
+        SslHandler handler = context.newHandler(ctx.alloc());
+        long millisLeft = timeout == null ? 0 : timeout.getDelay(TimeUnit.MILLISECONDS);
+        handler.setHandshakeTimeoutMillis(Math.max(1, millisLeft));
+        ctx.pipeline().replace(this, null, handler);
+    }
+
+    private static boolean has(ByteBuf record, String text) {
+        ByteBuf wanted = Unpooled.wrappedBuffer(text.getBytes(StandardCharsets.ISO_8859_1));
+        return ByteBufUtil.indexOf(wanted, record) >= 0;
+    }
+}

@@ -1,0 +1,141 @@
+package dev.plinth.server.handshake;
+
+import dev.plinth.server.pem.PemKeys;
+import dev.plinth.server.x509.Authorities;
+import dev.plinth.server.x509.CertificateNames;
+import dev.plinth.server.x509.Purpose;
+import dev.plinth.server.x509.RefusedCertificate;
+import io.netty.handler.ssl.ResumableX509ExtendedTrustManager;
+import java.net.Socket;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.X509ExtendedTrustManager;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks the other side's certificate during a handshake. The engines add no rules to an extended
+ * trust manager, so this one also checks a server's name.
+ */
+public class HandshakeVerifier extends X509ExtendedTrustManager {
+    /** For listeners: a client that resumes a session may have a certificate that has expired. */
+    static final class OfClients extends HandshakeVerifier
+            implements ResumableX509ExtendedTrustManager {
+        OfClients(Authorities authorities, TlsProfile.Trust trust, InstantSource clock) {
+            super(authorities, trust, clock);
+        }
+
+        @Override
+        public void resumeClientTrusted(X509Certificate[] chain, SSLEngine engine)
+                throws CertificateException {
+            checkClientTrusted(chain, "", engine);
+        }
+
+        @Override
+        public void resumeServerTrusted(X509Certificate[] chain, SSLEngine engine)
+                throws CertificateException {
+            checkServerTrusted(chain, "", engine);
+        }
+    }
+
+    private final Authorities authorities;
+    private final TlsProfile.Trust trust;
+    private final InstantSource clock;
+
+    public HandshakeVerifier(Authorities authorities, TlsProfile.Trust trust, InstantSource clock) {
+        this.authorities = authorities;
+        this.trust = trust;
+        this.clock = clock;
+    }
+
+    private X509Certificate verify(X509Certificate[] shown, Purpose purpose)
+            throws CertificateException {
+        List<X509Certificate> chain = new ArrayList<>();
+        for (X509Certificate one : shown) {
+            // An engine may pass its own wrappers. The JDK caches what it has parsed.
+            chain.add(PemKeys.certificate(one.getEncoded()));
+        }
+        if (chain.isEmpty()) {
+            throw new CertificateException("tls: no certificate was provided");
+        }
+        authorities.verify(chain, purpose, clock.instant());
+        checkAllowed(chain.getFirst());
+        return chain.getFirst();
+    }
+
+    private void checkAllowed(X509Certificate certificate) throws RefusedCertificate {
+        if (!trust.allows(CertificateNames.of(certificate))) {
+            throw new RefusedCertificate(
+                    "client certificate authentication failed: " + trust.demand(), certificate);
+        }
+    }
+
+    /** Fails unless a chain is trusted, and is for the host. */
+    public void verifyServer(X509Certificate[] shown, @Nullable String host)
+            throws CertificateException {
+        if (host == null) {
+            throw new CertificateException("tls: the server's name is not known");
+        }
+        CertificateNames.requireHost(verify(shown, Purpose.SERVER), host);
+    }
+
+    @Override
+    public void checkServerTrusted(X509Certificate[] chain, String method, SSLEngine engine)
+            throws CertificateException {
+        try {
+            // Port 0 stands for a Unix socket. It has the name of its file, and is on this machine.
+            boolean isLocal =
+                    engine.getPeerPort() == 0
+                            && chain.length > 0
+                            && CertificateNames.of(PemKeys.certificate(chain[0].getEncoded()))
+                                    .isOf("localhost");
+            verifyServer(chain, isLocal ? "localhost" : engine.getPeerHost());
+        } catch (CertificateException refusal) {
+            throw Alerts.ofClient(refusal, engine);
+        }
+    }
+
+    @Override
+    public void checkServerTrusted(X509Certificate[] chain, String method, Socket socket)
+            throws CertificateException {
+        checkServerTrusted(chain, method);
+    }
+
+    @Override
+    public void checkServerTrusted(X509Certificate[] chain, String method)
+            throws CertificateException {
+        // Only engines tell the host reliably.
+        verifyServer(chain, null);
+    }
+
+    @Override
+    public void checkClientTrusted(X509Certificate[] chain, String method, SSLEngine engine)
+            throws CertificateException {
+        try {
+            checkClientTrusted(chain, method);
+        } catch (CertificateException refusal) {
+            throw Alerts.ofServer(refusal, engine);
+        }
+    }
+
+    @Override
+    public void checkClientTrusted(X509Certificate[] chain, String method, Socket socket)
+            throws CertificateException {
+        checkClientTrusted(chain, method);
+    }
+
+    @Override
+    public void checkClientTrusted(X509Certificate[] chain, String method)
+            throws CertificateException {
+        var _ = verify(chain, Purpose.CLIENT);
+    }
+
+    /** Tells clients which certificate to choose. Empty for the system's CAs, which means any. */
+    @Override
+    public X509Certificate[] getAcceptedIssuers() {
+        return authorities.certificates().toArray(X509Certificate[]::new);
+    }
+}

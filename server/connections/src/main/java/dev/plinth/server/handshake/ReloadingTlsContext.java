@@ -1,0 +1,189 @@
+package dev.plinth.server.handshake;
+
+import dev.plinth.server.x509.Authorities;
+import dev.plinth.server.x509.CertificateRules;
+import dev.plinth.server.x509.Identity;
+import dev.plinth.server.x509.Purpose;
+import dev.plinth.server.x509.RefusedCertificate;
+import io.netty.handler.ssl.SslContext;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.time.InstantSource;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One side of a kind of connection, with the certificate and the CAs that are in its files now.
+ *
+ * <p>All handshakes share a context until a file changes, so sessions can be resumed until then,
+ * and not after their CA was removed. Thread-safe.
+ */
+public final class ReloadingTlsContext {
+    /** The contexts for one state of the files. Each is made when it is first needed. */
+    private record Made(
+            @Nullable Identity identity,
+            Authorities authorities,
+            Map<TlsEngine, SslContext> contexts) {}
+
+    private final TlsProfile profile;
+    private final InstantSource clock;
+    private final @Nullable WatchedFiles<Identity> identity;
+    private final @Nullable WatchedFiles<Authorities> authorities;
+    private final EngineFallbacks fallbacks;
+    private @Nullable Made made;
+
+    /**
+     * Reads the files.
+     *
+     * @throws IOException if a file cannot be read
+     * @throws GeneralSecurityException if a file has the wrong content
+     */
+    public ReloadingTlsContext(TlsProfile profile, InstantSource clock, ReloadListener renewals)
+            throws IOException, GeneralSecurityException {
+        this.profile = profile;
+        this.clock = clock;
+        this.fallbacks = new EngineFallbacks(clock);
+        Path certificate = profile.certificate();
+        Path key = profile.key();
+        Path trusted = profile.trust() == null ? null : profile.trust().authorities();
+        this.identity =
+                certificate == null || key == null
+                        ? null
+                        : new WatchedFiles<>(
+                                List.of(certificate, key),
+                                read -> Identity.parse(certificate, read[0], key, read[1]),
+                                this::approve,
+                                renewals::renewed,
+                                renewals,
+                                clock);
+        this.authorities =
+                trusted == null
+                        ? null
+                        : new WatchedFiles<>(
+                                List.of(trusted),
+                                read -> Authorities.parse(trusted, read[0]),
+                                (_, _) -> {},
+                                renewals::reloaded,
+                                renewals,
+                                clock);
+    }
+
+    /**
+     * A renewal reaches all members at once, so a bad one must not replace a good certificate. If
+     * the old one breaks a rule too, either the rule does not matter here or nothing is lost.
+     */
+    private void approve(Identity old, Identity changed) throws GeneralSecurityException {
+        RefusedCertificate flaw = flaw(changed);
+        if (flaw != null && flaw(old) == null) {
+            throw flaw;
+        }
+        tryOut(changed);
+    }
+
+    /**
+     * Fails if no handshake is possible with a certificate, whoever is trusted. For example, its
+     * key may fit none of the cipher suites.
+     */
+    public void tryOut(Identity own) throws GeneralSecurityException {
+        try {
+            // Cipher suites only restrict the key of a server.
+            Contexts.tryOut(
+                    preferred(own),
+                    own,
+                    profile.role() == Purpose.SERVER ? profile.offer() : TlsProfile.Offer.USUAL);
+        } catch (SSLException | RuntimeException e) {
+            throw new GeneralSecurityException(
+                    "a handshake with " + own + " fails: " + HandshakeErrors.ofHandshake(e), e);
+        }
+    }
+
+    /** Why the other side would refuse a certificate, as far as we know; null if it would not. */
+    public @Nullable RefusedCertificate flaw(Identity own) {
+        try {
+            if (profile.trust() != null && profile.trust().isShared()) {
+                authorities().verify(own.chain(), profile.role(), clock.instant());
+            } else {
+                CertificateRules.checkAlone(own.certificate(), profile.role(), clock.instant());
+            }
+            return null;
+        } catch (RefusedCertificate e) {
+            return e;
+        }
+    }
+
+    /** The certificate for the next connection; null for none. */
+    public @Nullable Identity identity() {
+        return identity == null ? null : identity.current();
+    }
+
+    /** The CAs for the next connection. */
+    public Authorities authorities() {
+        return authorities == null ? Authorities.SYSTEM : authorities.current();
+    }
+
+    /**
+     * The hosts that need the JDK's engine. Whoever watches a handshake reports its outcome here.
+     */
+    public EngineFallbacks fallbacks() {
+        return fallbacks;
+    }
+
+    private static TlsEngine preferred(@Nullable Identity own) {
+        return TlsEngine.obstacle(own == null ? null : own.certificate()) == null
+                ? TlsEngine.BORINGSSL
+                : TlsEngine.JDK;
+    }
+
+    /** The context for the next connection with a host, with the fastest engine that suits. */
+    public SslContext context(String host) throws SSLException {
+        return context(!fallbacks.contains(host));
+    }
+
+    /** The context for a connection that must work at the first attempt. */
+    public SslContext jdkContext() throws SSLException {
+        return context(false);
+    }
+
+    private synchronized SslContext context(boolean mayBeNative) throws SSLException {
+        Identity own = identity();
+        Authorities trusted = authorities();
+        Made last = made;
+        if (last == null
+                || !Objects.equals(last.identity(), own)
+                || !last.authorities().equals(trusted)) {
+            // The garbage collector frees a native context after its last connection.
+            last = new Made(own, trusted, new EnumMap<>(TlsEngine.class));
+            made = last;
+        }
+        TlsEngine engine = mayBeNative ? preferred(own) : TlsEngine.JDK;
+        SslContext context = last.contexts().get(engine);
+        if (context == null) {
+            try {
+                context = make(engine, own, trusted);
+            } catch (SSLException _) {
+                // BoringSSL parses the CAs and the cipher suites itself, and may refuse some.
+                context = make(TlsEngine.JDK, own, trusted);
+            }
+            last.contexts().put(engine, context);
+        }
+        return context;
+    }
+
+    private SslContext make(TlsEngine engine, @Nullable Identity own, Authorities trusted)
+            throws SSLException {
+        TlsProfile.Trust trust = profile.trust();
+        HandshakeVerifier verifier = null;
+        if (trust != null) {
+            verifier =
+                    profile.role() == Purpose.SERVER
+                            ? new HandshakeVerifier.OfClients(trusted, trust, clock)
+                            : new HandshakeVerifier(trusted, trust, clock);
+        }
+        return Contexts.make(engine, profile.role(), own, verifier, profile.offer());
+    }
+}

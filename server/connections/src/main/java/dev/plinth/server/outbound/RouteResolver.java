@@ -1,0 +1,135 @@
+package dev.plinth.server.outbound;
+
+import io.netty.resolver.HostsFileEntriesProvider;
+import io.netty.util.NetUtil;
+import java.io.File;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.net.UnixDomainSocketAddress;
+import java.net.UnknownHostException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the ways to a server: a Unix socket, the addresses of its host, or a {@link Tunnel} through
+ * a proxy. Any thread.
+ */
+public final class RouteResolver {
+    /** Uses no proxy. */
+    public static final RouteResolver DIRECT = of(Map.of());
+
+    /** Finds the addresses of a host, like {@link InetAddress#getAllByName}. */
+    @FunctionalInterface
+    public interface Lookup {
+        /** Returns at least one address. */
+        InetAddress[] find(String host) throws UnknownHostException;
+    }
+
+    private final ProxyVariables proxies;
+    private final Lookup names;
+
+    /** Creates routes that follow the proxy variables of an environment. */
+    public RouteResolver(Map<String, String> environment, Lookup names) {
+        this.proxies = new ProxyVariables(environment);
+        this.names = names;
+    }
+
+    /** Follows the proxy variables of an environment, and asks the system for addresses. */
+    public static RouteResolver of(Map<String, String> environment) {
+        return new RouteResolver(environment, RouteResolver::addresses);
+    }
+
+    /**
+     * Asks the system for the addresses of a host, which may block. Unlike the C library, Go also
+     * finds a name with a final dot in the hosts file.
+     */
+    public static InetAddress[] addresses(String host) throws UnknownHostException {
+        try {
+            return InetAddress.getAllByName(host);
+        } catch (UnknownHostException unknown) {
+            InetAddress[] listed = host.endsWith(".") ? inHostsFile(host) : new InetAddress[0];
+            if (listed.length == 0) {
+                throw unknown;
+            }
+            return listed;
+        }
+    }
+
+    private static InetAddress[] inHostsFile(String rooted) {
+        String name = rooted.substring(0, rooted.length() - 1).toLowerCase(Locale.ROOT);
+        HostsFileEntriesProvider hosts =
+                HostsFileEntriesProvider.parser()
+                        .parseSilently(
+                                new File(System.getProperty("jdk.net.hosts.file", "/etc/hosts")));
+        return Stream.of(hosts.ipv4Entries(), hosts.ipv6Entries())
+                .flatMap(entries -> entries.getOrDefault(name, List.of()).stream())
+                .toArray(InetAddress[]::new);
+    }
+
+    /** Whether gRPC reaches a server by TCP, without a proxy. */
+    public boolean isDirect(Endpoint server) {
+        return !server.isUnix() && proxyFor(server, true) == null;
+    }
+
+    /** Whether gRPC may go through a proxy for some server. */
+    boolean hasProxyForCalls() {
+        return proxies.namesProxy(true);
+    }
+
+    /**
+     * The proxy for a server; null for none.
+     *
+     * @param isSecure whether {@code HTTPS_PROXY} counts instead of {@code HTTP_PROXY}. For gRPC it
+     *     always does
+     */
+    ProxyVariables.@Nullable Proxy proxyFor(Endpoint server, boolean isSecure) {
+        try {
+            return server.isUnix()
+                    ? null
+                    : proxies.proxyFor(isSecure, server.host(), server.port());
+        } catch (IOException _) {
+            // etcd works with a variable that names no proxy.
+            return null;
+        }
+    }
+
+    static boolean needsLookup(Endpoint server, ProxyVariables.@Nullable Proxy proxy) {
+        String host = proxy == null ? server.host() : proxy.host();
+        return !server.isUnix()
+                && !NetUtil.isValidIpV4Address(host)
+                && !NetUtil.isValidIpV6Address(host);
+    }
+
+    /**
+     * The ways to a server, at least one. May block. A proxy gets the server's name, which only it
+     * may know.
+     */
+    List<SocketAddress> to(Endpoint server, ProxyVariables.@Nullable Proxy proxy)
+            throws UnknownHostException {
+        if (server.isUnix()) {
+            return List.of(UnixDomainSocketAddress.of(server.address()));
+        }
+        return Stream.of(names.find(proxy == null ? server.host() : proxy.host()))
+                .<SocketAddress>map(one ->
+                        proxy == null
+                                ? new InetSocketAddress(one, server.port())
+                                : new Tunnel(
+                                        proxy, new InetSocketAddress(one, proxy.port()), server))
+                .toList();
+    }
+
+    /** A way that only fails when it is tried, for a name that is unknown. */
+    static SocketAddress unresolved(Endpoint server, ProxyVariables.@Nullable Proxy proxy) {
+        return proxy == null
+                ? InetSocketAddress.createUnresolved(server.host(), server.port())
+                : new Tunnel(
+                        proxy,
+                        InetSocketAddress.createUnresolved(proxy.host(), proxy.port()),
+                        server);
+    }
+}

@@ -1,0 +1,76 @@
+package dev.plinth.server.pem;
+
+import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
+import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.spec.InvalidKeySpecException;
+import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.HexFormat;
+import java.util.List;
+
+/**
+ * Makes the JDK read keys in PKCS #1 and SEC 1, which kubeadm and cfssl write. Bouncy Castle could
+ * read them too, but checking the signature of its jar would slow down every start.
+ */
+final class LegacyKeyFormats {
+    /** The encoded object identifiers of P-256, P-384 and P-521. */
+    private static final List<String> CURVES =
+            List.of("06082a8648ce3d030107", "06052b81040022", "06052b81040023");
+
+    /** The encoded object identifier of elliptic curve keys. */
+    private static final String EC = "06072a8648ce3d0201";
+
+    private LegacyKeyFormats() {}
+
+    static PrivateKey rsaPrivate(byte[] pkcs1) throws GeneralSecurityException {
+        return (PrivateKey) KeyFactory.getInstance("RSA").translateKey(new Private(pkcs1));
+    }
+
+    static PublicKey rsaPublic(byte[] pkcs1) throws GeneralSecurityException {
+        return (PublicKey) KeyFactory.getInstance("RSA").translateKey(new Public(pkcs1));
+    }
+
+    /** PKCS #8 is a version, the name of the curve, and the unchanged SEC 1 key. */
+    static PrivateKey ecPrivate(byte[] sec1) throws GeneralSecurityException {
+        String key = HexFormat.of().formatHex(sec1);
+        for (String curve : CURVES) {
+            if (key.contains(element("a0", curve))) {
+                String pkcs8 =
+                        element("30", "020100" + element("30", EC + curve) + element("04", key));
+                return KeyFactory.getInstance("EC")
+                        .generatePrivate(new PKCS8EncodedKeySpec(HexFormat.of().parseHex(pkcs8)));
+            }
+        }
+        throw new InvalidKeySpecException("the key names none of P-256, P-384 and P-521");
+    }
+
+    /** Puts a tag and a length before the content, all in hexadecimal. */
+    private static String element(String tag, String content) throws InvalidKeySpecException {
+        int length = content.length() / 2;
+        if (length > 0xFF) {
+            throw new InvalidKeySpecException("the key is too long");
+        }
+        return tag
+                + (length < 0x80 ? "" : "81")
+                + HexFormat.of().toHexDigits((byte) length)
+                + content;
+    }
+
+    /** The JDK's RSA factory translates keys that say that they are in PKCS #1. */
+    private interface Pkcs1 extends java.security.Key {
+        @Override
+        default String getAlgorithm() {
+            return "RSA";
+        }
+
+        @Override
+        default String getFormat() {
+            return "PKCS#1";
+        }
+    }
+
+    private record Private(byte[] getEncoded) implements Pkcs1, PrivateKey {}
+
+    private record Public(byte[] getEncoded) implements Pkcs1, PublicKey {}
+}

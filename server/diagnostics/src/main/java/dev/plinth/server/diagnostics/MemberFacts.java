@@ -1,0 +1,31 @@
+package dev.plinth.server.diagnostics;
+
+import dev.plinth.server.observability.SafeText;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * What the rules know about a member.
+ *
+ * @param member its ID, in hexadecimal
+ * @param peers the names of the other members, by their IDs; empty for one that has never started
+ * @param nowSeconds the Unix time
+ */
+public record MemberFacts(
+        String member,
+        String version,
+        MetricsPage metrics,
+        Map<String, String> peers,
+        Set<String> alarms,
+        double electionSeconds,
+        long nowSeconds) {
+    /** A peer's name, or its ID if it has none. Safe to print. */
+    String peerName(String id) {
+        String name = peers.getOrDefault(id, "");
+        return SafeText.of(name.isEmpty() ? id : name);
+    }
+
+    double upSeconds() {
+        return Math.max(0, nowSeconds - metrics.value("process_start_time_seconds"));
+    }
+}

@@ -1,0 +1,20 @@
+package dev.plinth.server.diagnostics;
+
+import dev.plinth.server.diagnostics.latency.SlowCallReport;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The findings about one member.
+ *
+ * @param member its ID, in hexadecimal
+ * @param findings the worst first
+ * @param isReplica whether it is a learner that serves clients, and is meant to stay one
+ * @param slowCalls null for etcd, and for releases up to 0.3.0
+ */
+public record MemberFindings(
+        String member,
+        String version,
+        List<Diagnosis> findings,
+        boolean isReplica,
+        @Nullable SlowCallReport slowCalls) {}

@@ -1,0 +1,218 @@
+package dev.plinth.server.diagnostics;
+
+import dev.plinth.server.clients.call.Obstacle;
+import dev.plinth.server.diagnostics.Diagnosis.Severity;
+import dev.plinth.server.diagnostics.MetricsPage.Reading;
+import dev.plinth.server.diagnostics.latency.SlowCallReport;
+import dev.plinth.server.observability.SafeText;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Applies all rules to one member. A topic without a fault gets a finding that says so. */
+public final class RuleEvaluation {
+    /** The topic that says whether etcd could replace the members. Only {@code ctl} adds it. */
+    public static final String WAY_BACK = "way back";
+
+    /** The topics, in the order in which they are shown. */
+    public static final List<String> TOPICS =
+            List.of(
+                    "members",
+                    "leader",
+                    "alarms",
+                    "disk",
+                    "slow calls",
+                    "quota",
+                    "compaction",
+                    "peers",
+                    "round trips",
+                    "clocks",
+                    "certificates",
+                    "versions",
+                    "backup",
+                    "load",
+                    WAY_BACK);
+
+    /**
+     * The topic of the keyspaces. {@code ctl doctor} asks for more about them than is found here.
+     */
+    public static final String KEYSPACES = "keyspaces";
+
+    /** The finding of a member without {@code --backup-url}. */
+    public static final String NO_BACKUP = "no continuous backup";
+
+    /** That of a follower which has the flag. */
+    public static final String BACKUP_BY_LEADER = "the leader makes it";
+
+    final MemberFacts facts;
+    final MetricsPage metrics;
+    private final List<Diagnosis> findings = new ArrayList<>();
+
+    private RuleEvaluation(MemberFacts facts) {
+        this.facts = facts;
+        this.metrics = facts.metrics();
+    }
+
+    /** Examines a server that keeps no record of slow calls. */
+    public static MemberFindings of(MemberFacts facts) {
+        return of(facts, null);
+    }
+
+    static MemberFindings of(MemberFacts facts, @Nullable SlowCallReport slowCalls) {
+        RuleEvaluation evaluation = new RuleEvaluation(facts);
+        if (slowCalls != null) {
+            SlowCallRules.apply(evaluation, slowCalls);
+        }
+        evaluation.shortages();
+        StorageRules.apply(evaluation);
+        ClusterRules.apply(evaluation);
+        evaluation.certificates();
+        evaluation.load();
+        evaluation.keyspaces();
+        evaluation.findings.sort(worstFirst());
+        return new MemberFindings(
+                facts.member(),
+                facts.version(),
+                evaluation.findings,
+                facts.metrics().value("plinth_server_is_replica") > 0,
+                slowCalls);
+    }
+
+    /** Orders findings by their level, then by their topic. */
+    public static Comparator<Diagnosis> worstFirst() {
+        return Comparator.comparing(Diagnosis::level, Comparator.reverseOrder())
+                .thenComparingInt(finding -> TOPICS.indexOf(finding.topic()));
+    }
+
+    void found(Severity level, String topic, String text, String remedy) {
+        findings.add(Diagnosis.of(level, topic, text, remedy));
+    }
+
+    /** Says that a topic is in order, unless something was found. */
+    void otherwise(String topic, String text, double figure) {
+        if (findings.stream().noneMatch(finding -> finding.topic().equals(topic))) {
+            findings.add(Diagnosis.fine(topic, text, figure));
+        }
+    }
+
+    private void shortages() {
+        for (Obstacle each : Obstacle.values()) {
+            boolean holds =
+                    metrics.all("plinth_server_refusing").stream()
+                            .anyMatch(series ->
+                                    series.value() > 0
+                                            && series.label("reason").equals(each.label()));
+            if (holds && each.isShortage()) {
+                String topic =
+                        switch (each) {
+                            case QUOTA -> "quota";
+                            case DISK, SNAPSHOT -> "disk";
+                            default -> "load";
+                        };
+                found(Severity.ERROR, topic, each.text(), each.remedy());
+            }
+        }
+    }
+
+    private void keyspaces() {
+        Map<String, Double> counts = new HashMap<>();
+        metrics.all("plinth_keyspace_replicas")
+                .forEach(series -> counts.put(series.label("condition"), series.value()));
+        double all = counts.getOrDefault("serving", 0.0) + counts.getOrDefault("down", 0.0);
+        double refusing = counts.getOrDefault("refusing", 0.0);
+        if (refusing > 0) {
+            found(
+                    Severity.ERROR,
+                    KEYSPACES,
+                    Amounts.count(refusing) + " of " + Amounts.count(all) + " refuse calls",
+                    "See plinth ctl keyspace status.");
+        } else if (all > 0) {
+            otherwise(
+                    KEYSPACES,
+                    Amounts.count(all)
+                            + " serve calls; all other findings are about the main store",
+                    0);
+        }
+    }
+
+    private void certificates() {
+        List<Reading> all = metrics.all("plinth_certificate_expiry_days");
+        for (Reading certificate : all) {
+            double days = certificate.value();
+            if (days < 14) {
+                // A bundle of CAs may keep an old one, which does no harm.
+                boolean hasSuccessor =
+                        all.stream()
+                                .anyMatch(other ->
+                                        other.value() >= 14
+                                                && other.label("file")
+                                                        .equals(certificate.label("file"))
+                                                && other.label("subject")
+                                                        .equals(certificate.label("subject")));
+                found(
+                        hasSuccessor ? Severity.NOTE : days < 2 ? Severity.ERROR : Severity.WARNING,
+                        "certificates",
+                        "%s in %s %s"
+                                .formatted(
+                                        SafeText.of(certificate.label("subject")),
+                                        SafeText.of(certificate.label("file")),
+                                        days < 0
+                                                ? "has expired"
+                                                : "expires in " + Amounts.seconds(days * 86_400)),
+                        "Replace the file; the member reads it again by itself. With kubeadm: kubeadm certs renew all.");
+            }
+        }
+        all.stream()
+                .mapToDouble(Reading::value)
+                .min()
+                .ifPresent(days ->
+                        otherwise(
+                                "certificates",
+                                "the first expires in " + Amounts.seconds(days * 86_400),
+                                -days));
+    }
+
+    private void load() {
+        double behind =
+                metrics.value("etcd_server_proposals_committed_total")
+                        - metrics.value("etcd_server_proposals_applied_total");
+        if (behind > 1000) {
+            found(
+                    Severity.WARNING,
+                    "load",
+                    Amounts.count(behind) + " committed writes wait to be applied",
+                    "Find who makes the load with plinth ctl top, or give the member more processor time.");
+        }
+        double storedMax = metrics.value("plinth_memory_stored_limit_bytes");
+        double stored = storedMax > 0 ? metrics.value("plinth_memory_stored_bytes") / storedMax : 0;
+        if (stored >= 0.8) {
+            found(
+                    stored >= 0.95 ? Severity.ERROR : Severity.WARNING,
+                    "load",
+                    "keys and leases take "
+                            + Amounts.percent(stored)
+                            + " of the memory that they may",
+                    "Give the member more memory, or compact and delete keys; plinth ctl du shows where they are.");
+        }
+        double refusals = metrics.value("plinth_memory_refusals");
+        if (refusals > 0) {
+            found(
+                    Severity.NOTE,
+                    "load",
+                    Amounts.count(refusals)
+                            + " requests were refused for lack of memory since the start",
+                    "Find the large requests with plinth ctl top --sort bytes, or raise the heap.");
+        }
+        double filesMax = metrics.value("process_max_fds");
+        if (filesMax > 0 && metrics.value("process_open_fds") > 0.8 * filesMax) {
+            found(
+                    Severity.WARNING,
+                    "load",
+                    "more than 80 % of the file descriptors are in use",
+                    "Raise the limit (LimitNOFILE), or find the client that leaks connections.");
+        }
+    }
+}

@@ -1,0 +1,46 @@
+package dev.plinth.lab.counts;
+
+import java.util.List;
+
+/** Names the place in the code that is responsible for a copy or an object. */
+final class CallSites {
+    private static final String EVENT_LOOP = "io.netty.util.internal.ThreadExecutorMap";
+
+    private CallSites() {}
+
+    /**
+     * Returns the innermost method of Plinth, and the library's method that did the work for it.
+     *
+     * @param frames a stack as "package.Class.method", from the innermost frame outwards
+     */
+    static String of(List<String> frames) {
+        String library = "";
+        for (String frame : frames) {
+            if (isJdk(frame) || frame.contains("$$Lambda")) {
+                continue;
+            }
+            if (frame.startsWith(EVENT_LOOP)) {
+                break; // Plinth's frames beyond it have only started the thread.
+            }
+            // The classes of the API are protobuf's generated code.
+            if (frame.startsWith("dev.plinth.") && !frame.startsWith("dev.plinth.api.")) {
+                return withoutPackage(frame) + (library.isEmpty() ? "" : ", through " + library);
+            }
+            if (library.isEmpty()) {
+                library = withoutPackage(frame);
+            }
+        }
+        if (!library.isEmpty()) {
+            return library;
+        }
+        return frames.isEmpty() ? "the JVM" : withoutPackage(frames.getFirst());
+    }
+
+    private static boolean isJdk(String frame) {
+        return frame.startsWith("java.") || frame.startsWith("jdk.") || frame.startsWith("sun.");
+    }
+
+    private static String withoutPackage(String frame) {
+        return frame.substring(frame.lastIndexOf('.', frame.lastIndexOf('.') - 1) + 1);
+    }
+}

@@ -1,0 +1,87 @@
+package dev.plinth.lab.torture.faults;
+
+import dev.plinth.lab.torture.cluster.TortureCluster;
+import dev.plinth.lab.torture.cluster.TortureMember;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps changing the delay of each link, in each direction, and the speed of each disk. So members
+ * learn of an entry in ever different orders, and a client can be faster than the news. This is no
+ * fault: calls must still succeed.
+ */
+public final class LatencyJitter implements AutoCloseable {
+    private static final int PERIOD_MILLIS_MIN = 200;
+    private static final int PERIOD_MILLIS_MAX = 2_000;
+
+    /** Even periods let the traffic reach its full rate. */
+    private static final double EVEN_SHARE = 0.25;
+
+    private static final double FAST_SHARE = 0.4;
+
+    /** How many times as slow as the fastest of the slow links or disks the slowest one is. */
+    private static final double SPREAD = 20;
+
+    private static final int DISK_WRITES_MIN = 200;
+
+    private final TortureCluster cluster;
+    private final long delayNanosMax;
+    private final RandomGenerator random;
+    private final Thread thread;
+    private volatile @Nullable IOException failure;
+
+    /** Starts immediately. */
+    public LatencyJitter(TortureCluster cluster, Duration delayMax, RandomGenerator random) {
+        this.cluster = cluster;
+        this.delayNanosMax = delayMax.toNanos();
+        this.random = random;
+        this.thread = Thread.ofVirtual().name("unevenness").start(this::run);
+    }
+
+    private void run() {
+        try {
+            while (true) {
+                change(random.nextDouble() < EVEN_SHARE ? 1 : FAST_SHARE);
+                Thread.sleep(random.nextInt(PERIOD_MILLIS_MIN, PERIOD_MILLIS_MAX));
+            }
+        } catch (InterruptedException _) {
+            // The round is over.
+        } catch (IOException e) {
+            failure = e;
+        }
+    }
+
+    private void change(double fastShare) throws IOException {
+        for (TortureMember from : cluster.members()) {
+            for (TortureMember to : cluster.members()) {
+                long nanos = Math.round(delayNanosMax * slowness(fastShare));
+                cluster.network().delay(from.name(), to.name(), nanos);
+            }
+            double disk = slowness(fastShare);
+            from.limitDiskWrites(disk == 0 ? 0 : (int) (DISK_WRITES_MIN / disk));
+        }
+    }
+
+    /** 0 for full speed, and 1 for the slowest. */
+    private double slowness(double fastShare) {
+        return random.nextDouble() < fastShare ? 0 : Math.pow(SPREAD, -random.nextDouble());
+    }
+
+    /** Brings all links and disks back to full speed. */
+    @Override
+    public void close() throws IOException {
+        thread.interrupt();
+        try {
+            thread.join();
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+        IOException failed = failure;
+        if (failed != null) {
+            throw new IOException("cannot change the speed of a disk: " + failed, failed);
+        }
+        change(1);
+    }
+}

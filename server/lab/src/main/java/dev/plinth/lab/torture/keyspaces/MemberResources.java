@@ -1,0 +1,89 @@
+package dev.plinth.lab.torture.keyspaces;
+
+import dev.plinth.lab.torture.cluster.TortureMember;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a member holds.
+ *
+ * @param threads their names
+ * @param descriptors what each one refers to
+ * @param files those that it has mapped, and the folders of its keyspaces
+ */
+record MemberResources(List<String> threads, List<String> descriptors, List<String> files) {
+    /** The JVM and the member start some threads for each core only when there is work. */
+    private static final int SPARE_THREADS = 40 + 8 * Runtime.getRuntime().availableProcessors();
+
+    /** For each member: the idle connections between peers, and the files of the logs. */
+    private static final int SPARE_DESCRIPTORS = 32;
+
+    private static final Pattern REPLICA = Pattern.compile("/keyspaces/[-a-z0-9]+\\.([0-9a-f]+)");
+
+    static MemberResources of(TortureMember member) throws IOException {
+        Path process = Path.of("/proc/" + member.pid());
+        List<String> threads = new ArrayList<>();
+        List<String> descriptors = new ArrayList<>();
+        for (Path task : list(process.resolve("task"))) {
+            try {
+                threads.add(Files.readString(task.resolve("comm")).strip());
+            } catch (IOException _) {
+                // It has just ended.
+            }
+        }
+        for (Path descriptor : list(process.resolve("fd"))) {
+            try {
+                descriptors.add(Files.readSymbolicLink(descriptor).toString());
+            } catch (NoSuchFileException _) {
+                // It has just been closed.
+            }
+        }
+        List<String> files = new ArrayList<>(Files.readAllLines(process.resolve("maps")));
+        // A half-made folder may stay until the next start.
+        list(member.keyspacesFolder()).stream()
+                .map(Path::toString)
+                .filter(folder -> !folder.endsWith(".tmp"))
+                .forEach(files::add);
+        return new MemberResources(threads, descriptors, files);
+    }
+
+    private static List<Path> list(Path folder) throws IOException {
+        try (Stream<Path> entries = Files.list(folder)) {
+            return entries.toList();
+        }
+    }
+
+    /**
+     * Returns null if nothing has leaked.
+     *
+     * @param before when the member had the same keyspaces, and had not worked yet
+     * @param ids of the keyspaces that exist
+     */
+    @Nullable String leakSince(MemberResources before, Collection<String> ids, int members) {
+        for (String file : Stream.concat(descriptors.stream(), files.stream()).toList()) {
+            Matcher replica = REPLICA.matcher(file);
+            if (replica.find() && !ids.contains(replica.group(1))) {
+                return "it still has a file of a keyspace that is gone: " + file;
+            }
+        }
+        int spare = SPARE_DESCRIPTORS * (members + ids.size());
+        if (descriptors.size() > before.descriptors.size() + spare) {
+            return "it had %s descriptors, and now has %s: %s"
+                    .formatted(before.descriptors.size(), descriptors.size(), descriptors);
+        }
+        if (threads.size() > before.threads.size() + SPARE_THREADS) {
+            return "it had %s threads, and now has %s: %s"
+                    .formatted(before.threads.size(), threads.size(), threads);
+        }
+        return null;
+    }
+}

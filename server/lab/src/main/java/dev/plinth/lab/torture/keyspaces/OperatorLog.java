@@ -1,0 +1,60 @@
+package dev.plinth.lab.torture.keyspaces;
+
+import dev.plinth.lab.torture.history.Violations;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Instant;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+
+/** What the operator has done and seen, in a file beside the members' logs. Thread-safe. */
+final class OperatorLog {
+    private final Path file;
+    private final Violations violations;
+    private final LongSupplier clock;
+    private final Map<String, Integer> counts = new TreeMap<>();
+
+    OperatorLog(Path folder, Violations violations, LongSupplier clock) {
+        this.file = folder.resolve("keyspaces.log");
+        this.violations = violations;
+        this.clock = clock;
+    }
+
+    /** Each line has the time of the report, and that of the members' logs. */
+    synchronized void note(String text) {
+        String line =
+                String.format(
+                        Locale.ROOT,
+                        "%8.3f s %s %s%n",
+                        clock.getAsLong() / 1e9,
+                        Instant.now(),
+                        text);
+        try {
+            Files.writeString(file, line, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    synchronized void count(String what) {
+        counts.merge(what, 1, Integer::sum);
+    }
+
+    void broken(String promise, String text) {
+        note("VIOLATION of \"%s\": %s".formatted(promise, text));
+        violations.addAt(clock.getAsLong(), promise, text + "; see " + file.getFileName());
+    }
+
+    /** The counts, for people. */
+    synchronized String summary() {
+        return counts.entrySet().stream()
+                .map(each -> each.getValue() + " " + each.getKey())
+                .collect(Collectors.joining(", "));
+    }
+}

@@ -1,0 +1,83 @@
+package dev.plinth.lab.torture.traffic;
+
+import dev.plinth.client.CallOptions;
+import dev.plinth.client.EtcdException;
+import dev.plinth.client.PlinthClient;
+import dev.plinth.lab.torture.cluster.StoreAccess;
+import dev.plinth.lab.torture.history.ChangeLog;
+import java.time.Duration;
+import java.util.List;
+import java.util.random.RandomGenerator;
+
+/**
+ * Does an operator's chores while the traffic runs: compacts history every few seconds, up to what
+ * a watcher has seen, and sometimes defragments a member.
+ */
+public final class MaintenanceTraffic implements AutoCloseable {
+    private static final int PAUSE_MILLIS_MIN = 200;
+    private static final int PAUSE_MILLIS_MAX = 4_000;
+    private static final int DEFRAGMENT_ONE_IN = 6;
+    private static final Duration DEFRAGMENT_LIMIT = Duration.ofSeconds(20);
+
+    private final List<StoreAccess> members;
+    private final ChangeLog log;
+    private final boolean defragments;
+    private final RandomGenerator random;
+    private final Thread thread;
+    private long compacted = ChangeLog.FIRST_REVISION;
+
+    /**
+     * @param defragments false to leave that to the members' autopilots
+     */
+    public MaintenanceTraffic(
+            List<StoreAccess> members, ChangeLog log, boolean defragments, RandomGenerator random) {
+        this.defragments = defragments;
+        this.members = members;
+        this.log = log;
+        this.random = random;
+        this.thread = Thread.ofVirtual().name("housekeeper").start(this::run);
+    }
+
+    private void run() {
+        try {
+            while (!Thread.currentThread().isInterrupted()) {
+                Thread.sleep(random.nextInt(PAUSE_MILLIS_MIN, PAUSE_MILLIS_MAX));
+                PlinthClient client = members.get(random.nextInt(members.size())).client();
+                try {
+                    if (defragments && random.nextInt(DEFRAGMENT_ONE_IN) == 0) {
+                        client.with(CallOptions.DEFAULT.withDeadline(DEFRAGMENT_LIMIT))
+                                .maintenance()
+                                .defragment();
+                    } else {
+                        compact(client);
+                    }
+                } catch (EtcdException _) {
+                    // The member is down, or the history has been compacted further already.
+                }
+            }
+        } catch (InterruptedException _) {
+            // The round is over.
+        }
+    }
+
+    private void compact(PlinthClient client) {
+        long last = log.last();
+        if (last > compacted + 1) {
+            long revision = random.nextLong(compacted + 1, last + 1);
+            // Set first, because the call may succeed and its response be lost.
+            compacted = revision;
+            boolean waitsForDisk = random.nextBoolean();
+            var _ = client.kv().compact(revision, waitsForDisk);
+        }
+    }
+
+    @Override
+    public void close() {
+        thread.interrupt();
+        try {
+            thread.join();
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

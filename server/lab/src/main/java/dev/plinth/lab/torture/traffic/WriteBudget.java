@@ -1,0 +1,25 @@
+package dev.plinth.lab.torture.traffic;
+
+/**
+ * Limits the large writes of a round, so that the log fits on the small disk however fast the
+ * machine is. Thread-safe.
+ */
+final class WriteBudget {
+    private static final double BYTES_PER_SECOND = 2 << 20;
+    private static final long BYTES_MAX = 80 << 20;
+
+    private long spent;
+
+    /**
+     * Takes some bytes if they are available.
+     *
+     * @param now nanoseconds since the start of the round
+     */
+    synchronized boolean take(int bytes, long now) {
+        if (spent + bytes > Math.min(BYTES_MAX, BYTES_PER_SECOND * now / 1e9)) {
+            return false;
+        }
+        spent += bytes;
+        return true;
+    }
+}

@@ -1,0 +1,184 @@
+package dev.plinth.tools.diagnostics;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.plinth.api.etcdserverpb.ClusterGrpc;
+import dev.plinth.api.etcdserverpb.Member;
+import dev.plinth.api.etcdserverpb.MemberListRequest;
+import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.server.diagnostics.Diagnosis;
+import dev.plinth.server.diagnostics.InsightRequest;
+import dev.plinth.server.diagnostics.MemberFacts;
+import dev.plinth.server.diagnostics.MemberFindings;
+import dev.plinth.server.diagnostics.MetricsPage;
+import dev.plinth.server.diagnostics.RuleEvaluation;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.steward.survey.AutopilotStatus;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.client.PageConnection;
+import io.grpc.Status;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What one endpoint has told the doctor.
+ *
+ * @param checkup null if the endpoint could not be examined
+ * @param failure why not
+ * @param isRefused whether it has responded, but refuses this user
+ * @param members the cluster as the endpoint knows it; empty for a learner that is no replica
+ */
+record EndpointFindings(
+        String endpoint,
+        @Nullable MemberFindings checkup,
+        String failure,
+        boolean isRefused,
+        List<Member> members) {
+    /** etcd's default. Its API does not tell the real one. */
+    private static final double ELECTION_SECONDS = 1;
+
+    private static final Pattern ALARM = Pattern.compile("alarm:(\\w+)");
+
+    /** Examines the member at an endpoint. Any thread. */
+    static EndpointFindings to(
+            String endpoint, ClientSettings settings, ParsedFlags flags, InsightRequest request) {
+        List<Member> members = List.of();
+        try (EtcdClient client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)))) {
+            StatusResponse status = MemberRequests.status(client, flags);
+            if (!status.getIsLearner()) {
+                members = members(client, flags);
+            }
+            MemberFindings checkup =
+                    MemberRequests.askStore(
+                            client,
+                            flags,
+                            InsightCalls.DOCTOR,
+                            request,
+                            MemberRequests.deadline(flags, 0),
+                            MemberFindings.class);
+            if (checkup == null) {
+                byte[] page =
+                        PageConnection.read(
+                                endpoint,
+                                "/metrics",
+                                settings,
+                                MemberRequests.timeoutMillis(flags));
+                checkup = fromOutside(status, members, new String(page, UTF_8));
+            } else {
+                if (checkup.isReplica()) {
+                    members = members(client, flags);
+                }
+                checkup = withMore(checkup, status, members, client, flags);
+            }
+            return new EndpointFindings(endpoint, checkup, "", false, members);
+        } catch (CallFailure e) {
+            Status.Code code = e.status().getCode();
+            boolean isRefused =
+                    code == Status.Code.PERMISSION_DENIED
+                            || code == Status.Code.INVALID_ARGUMENT
+                            || code == Status.Code.UNAUTHENTICATED;
+            return new EndpointFindings(endpoint, null, e.text(), isRefused, members);
+        } catch (IOException e) {
+            return new EndpointFindings(
+                    endpoint, null, String.valueOf(e.getMessage()), true, members);
+        }
+    }
+
+    /** Adds the findings about the steward, the keyspaces and the way back to etcd. */
+    private static MemberFindings withMore(
+            MemberFindings checkup,
+            StatusResponse status,
+            List<Member> members,
+            EtcdClient client,
+            ParsedFlags flags)
+            throws CallFailure {
+        List<Diagnosis> findings = new ArrayList<>(checkup.findings());
+        if (!flags.isOn("slow-calls")) {
+            findings.addAll(
+                    StewardFindings.of(
+                            stewardStatus(client, flags),
+                            MemberIds.text(status.getHeader().getMemberId())));
+        }
+        if (MemberRequests.keyspace(flags).isEmpty() && !flags.isOn("slow-calls")) {
+            MemberReport report =
+                    MemberRequests.ask(
+                            client,
+                            KeyspaceCalls.REPORT,
+                            new MemberReport.Request("", MemberReport.Detail.FINDINGS),
+                            MemberRequests.deadline(flags, 0),
+                            MemberReport.class);
+            if (report != null) {
+                findings.removeIf(summary -> summary.topic().equals(RuleEvaluation.KEYSPACES));
+                findings.addAll(report.findings());
+            }
+            findings.addAll(WayBack.ask(client, flags, status, members, checkup.isReplica()));
+        }
+        // A keyspace's replica may have another ID than its member.
+        return new MemberFindings(
+                MemberIds.text(status.getHeader().getMemberId()),
+                checkup.version(),
+                findings,
+                checkup.isReplica(),
+                checkup.slowCalls());
+    }
+
+    /** It waits for silent members, so it may time out at one that can be examined otherwise. */
+    private static @Nullable AutopilotStatus stewardStatus(EtcdClient client, ParsedFlags flags) {
+        try {
+            return MemberRequests.askStore(
+                    client,
+                    flags,
+                    InsightCalls.AUTOPILOT_STATUS,
+                    Map.of(),
+                    MemberRequests.deadline(flags, 0),
+                    AutopilotStatus.class);
+        } catch (CallFailure _) {
+            return null;
+        }
+    }
+
+    private static List<Member> members(EtcdClient client, ParsedFlags flags) throws CallFailure {
+        return client.call(
+                        ClusterGrpc.getMemberListMethod(),
+                        MemberListRequest.getDefaultInstance(),
+                        MemberRequests.deadline(flags, 0))
+                .getMembersList();
+    }
+
+    private static MemberFindings fromOutside(
+            StatusResponse status, List<Member> members, String metrics) throws IOException {
+        if (!metrics.contains("etcd_server_has_leader")) {
+            throw new IOException("its client URL does not serve a member's /metrics");
+        }
+        long own = status.getHeader().getMemberId();
+        return RuleEvaluation.of(
+                new MemberFacts(
+                        MemberIds.text(own),
+                        "etcd " + status.getVersion(),
+                        new MetricsPage(metrics),
+                        members.stream()
+                                .filter(member -> member.getID() != own)
+                                .collect(
+                                        Collectors.toMap(
+                                                member -> MemberIds.text(member.getID()),
+                                                Member::getName)),
+                        ALARM.matcher(String.join(" ", status.getErrorsList()))
+                                .results()
+                                .map(alarm -> alarm.group(1))
+                                .collect(Collectors.toSet()),
+                        ELECTION_SECONDS,
+                        Instant.now().getEpochSecond()));
+    }
+}

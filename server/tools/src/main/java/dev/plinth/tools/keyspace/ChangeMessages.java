@@ -1,0 +1,164 @@
+package dev.plinth.tools.keyspace;
+
+import dev.plinth.cli.Console;
+import dev.plinth.keyspaces.admin.KeyspaceEntry;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.admin.Outcome;
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.server.diagnostics.Amounts;
+import dev.plinth.server.outbound.Endpoint;
+import dev.plinth.tools.diagnostics.Layout;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Says what a change has done, and how clients connect. */
+record ChangeMessages(Console console, Layout layout) {
+    /** What {@code -w json} prints. The fields are those of {@link Outcome}. */
+    private record Document(
+            @Nullable KeyspaceEntry keyspace,
+            List<String> endpoints,
+            Address addedToMain,
+            @Nullable KeyspaceEntry former,
+            @Nullable String formerFiles,
+            boolean isStarting,
+            List<String> gains) {}
+
+    /**
+     * @param showsAccess whether to say how clients connect
+     */
+    void print(
+            String sentence,
+            Outcome outcome,
+            List<MemberReport.Member> members,
+            boolean showsAccess) {
+        KeyspaceEntry keyspace = outcome.keyspace();
+        KeyspaceEntry former = outcome.former();
+        List<String> endpoints =
+                keyspace == null ? List.of() : endpoints(keyspace.address(), members);
+        Address added = outcome.access().added();
+        if (layout == Layout.JSON) {
+            console.println(
+                    Layout.json(
+                            new Document(
+                                    keyspace,
+                                    endpoints,
+                                    added,
+                                    former,
+                                    outcome.formerFiles(),
+                                    outcome.isStarting(),
+                                    outcome.gains())));
+            return;
+        }
+        List<String> lines = new ArrayList<>(List.of(sentence));
+        if (keyspace != null && outcome.isStarting()) {
+            lines.add(
+                    "It is still starting, so calls may fail; see plinth ctl keyspace status "
+                            + keyspace.name()
+                            + ".");
+        }
+        if (keyspace != null && showsAccess) {
+            lines.add(
+                    "Its ID is %s, and its quota %s."
+                            .formatted(
+                                    keyspace.id(), Amounts.bytes((double) keyspace.quotaBytes())));
+            lines.addAll(access(keyspace.address(), endpoints));
+        }
+        if (!added.equals(Address.NONE)) {
+            lines.add("To keep you in, the main store now also has " + names(added) + ".");
+        }
+        if (keyspace != null && outcome.access().narrows()) {
+            lines.add(
+                    "The main store now admits only listed names. List those of its other clients with plinth ctl keyspace update main.");
+        }
+        lines.addAll(outcome.gains());
+        if (former != null && former.isOrphan()) {
+            // It has never run in this cluster, so undelete would refuse it.
+            lines.add(
+                    "A member that has files of it from before the main store's restore keeps them until %s, in %s."
+                            .formatted(former.keptUntil(), outcome.formerFiles()));
+        } else if (former != null) {
+            lines.add(
+                    "Each member keeps the %sfiles until %s; on this one they are in %s."
+                            .formatted(
+                                    keyspace == null ? "" : "former ",
+                                    former.keptUntil(),
+                                    outcome.formerFiles()));
+            lines.add(
+                    "To go back until then, %srun plinth ctl keyspace undelete %s --id %s"
+                            .formatted(
+                                    keyspace == null ? "" : "delete the keyspace and ",
+                                    former.name(),
+                                    former.id()));
+            if (keyspace != null) {
+                lines.add("That takes the revision back too, so restart its clients afterwards.");
+            }
+        }
+        lines.forEach(line -> console.println(Layout.safe(line)));
+    }
+
+    void printMain(Address main, Outcome outcome) {
+        console.println(
+                layout == Layout.JSON
+                        ? Layout.json(main)
+                        : Layout.safe("The main store has " + names(main) + "."));
+        // The document is only the list of names.
+        Consumer<String> out = layout == Layout.JSON ? console::error : console::println;
+        outcome.gains().stream().map(Layout::safe).forEach(out);
+    }
+
+    private static List<String> access(Address address, List<String> endpoints) {
+        List<String> lines = new ArrayList<>();
+        lines.add("Clients connect with --endpoints=" + String.join(",", endpoints));
+        if (address.port() == 0 && !address.serverNames().isEmpty()) {
+            lines.add(
+                    "DNS must lead "
+                            + String.join(" and ", address.serverNames())
+                            + " to the members.");
+        }
+        if (!address.clientNames().isEmpty()) {
+            lines.add(
+                    "They need a certificate with the common name "
+                            + String.join(" or ", address.clientNames())
+                            + ".");
+        }
+        return lines;
+    }
+
+    private static List<String> endpoints(Address address, List<MemberReport.Member> members) {
+        Stream<Endpoint> urls =
+                members.stream()
+                        .flatMap(member -> member.clientUrls().stream())
+                        .map(Endpoint::of)
+                        .filter(url -> !url.isUnix())
+                        .filter(url ->
+                                url.encrypts(false)
+                                        || (address.port() != 0
+                                                && address.clientNames().isEmpty()));
+        return urls.map(
+                        url -> {
+                            String host =
+                                    url.host().contains(":") ? "[" + url.host() + "]" : url.host();
+                            String authority =
+                                    address.port() != 0
+                                            ? host + ":" + address.port()
+                                            : address.serverNames().isEmpty()
+                                                    ? url.address()
+                                                    : address.serverNames().getFirst()
+                                                            + ":"
+                                                            + url.port();
+                            return url.scheme() + "://" + authority;
+                        })
+                .distinct()
+                .toList();
+    }
+
+    private static String names(Address address) {
+        List<String> parts = new ArrayList<>();
+        address.serverNames().forEach(name -> parts.add("server name " + name));
+        address.clientNames().forEach(name -> parts.add("client name " + name));
+        return parts.isEmpty() ? "no names" : String.join(", ", parts);
+    }
+}

@@ -1,0 +1,121 @@
+package dev.plinth.tools.keyspace;
+
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.cli.ToolFailure;
+import dev.plinth.keyspaces.admin.Change;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.MainAccess;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.admin.Outcome;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.diagnostics.MemberRequests;
+import io.grpc.Deadline;
+import io.grpc.Status;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Lets all members check a change, and one of them make it.
+ *
+ * @param maker the member that makes it
+ */
+record ChangeSubmitter(
+        Invocation run, MemberConnections members, MemberConnections.Response<MemberReport> maker) {
+    /** A member takes longer than a usual call to tell that the cluster has not agreed. */
+    private static final long PATIENCE_MILLIS = 10_000;
+
+    /** Each member has its own ports, certificate, disk and clients. */
+    void check(Change change) throws CallFailure {
+        List<MemberReport.Member> all = maker.document().members();
+        MemberConnections.Survey<Outcome> survey =
+                members.askAll(
+                        KeyspaceCalls.CHECK, change, Outcome.class, Outcome::member, _ -> all);
+        if (!survey.refusals().isEmpty()) {
+            throw CallFailure.local(survey.refusals().getFirst());
+        }
+        MainAccess access =
+                survey.responses().values().stream()
+                        .map(response -> response.document().access())
+                        .reduce(MainAccess.UNCHANGED, MainAccess::and);
+        if (!access.shutOut().isEmpty()) {
+            if (!change.force()) {
+                throw CallFailure.local(access.complaint());
+            }
+            if (change.content() == null) {
+                run.warn("this shuts these clients out of the main store:\n" + access.clients());
+            }
+        }
+        for (MemberReport.Member member : all) {
+            String failure = survey.failures().get(member.id());
+            if (failure == null || member.clientUrls().isEmpty()) {
+                continue;
+            }
+            String text =
+                    "cannot ask member " + MemberConnections.name(member) + " (" + failure + ")";
+            if (access.narrows() && !change.force()) {
+                throw CallFailure.local(
+                        text
+                                + " whether this would shut its clients out of the main store. Name a URL"
+                                + " of it in --endpoints, or repeat this command with --force");
+            }
+            if (change.content() == null) {
+                run.warn(text + " whether this works there");
+            }
+        }
+    }
+
+    Outcome make(Change change) throws CallFailure, ToolFailure {
+        try {
+            return members.call(
+                    maker.endpoint(),
+                    KeyspaceCalls.CHANGE,
+                    change,
+                    Outcome.class,
+                    end(run.flags()));
+        } catch (CallFailure e) {
+            if (e.status().getCode() == Status.Code.DEADLINE_EXCEEDED) {
+                throw late(change.keyspace());
+            }
+            String reason = String.valueOf(e.status().getDescription());
+            if (e.status().getCode() == Status.Code.UNAVAILABLE
+                    && !reason.equals(KeyspaceCalls.NO_QUORUM)) {
+                throw ToolFailure.error(
+                        "lost %s during the change (%s), which may still take effect; see plinth ctl keyspace list"
+                                .formatted(maker.endpoint(), reason));
+            }
+            throw e;
+        }
+    }
+
+    /**
+     * Makes a change that needs a snapshot file.
+     *
+     * @param revision that of the snapshot, for a restore
+     */
+    Outcome make(Change change, Path snapshot, long revision)
+            throws CallFailure, ToolFailure, IOException {
+        long bytes = Files.size(snapshot);
+        check(change.with(new Change.Content("", bytes, revision)));
+        try (SnapshotTransfer transfer = new SnapshotTransfer(run, members, maker.endpoint())) {
+            String upload = transfer.upload(snapshot, bytes);
+            run.console().error("the snapshot is uploaded; waiting for the members");
+            return make(change.with(new Change.Content(upload, bytes, revision)));
+        }
+    }
+
+    /** When to stop waiting for a change. */
+    static Deadline end(ParsedFlags flags) {
+        return flags.command().takes("timeout")
+                ? Deadline.after(flags.nanos("timeout"), TimeUnit.NANOSECONDS)
+                : MemberRequests.deadline(flags, PATIENCE_MILLIS);
+    }
+
+    static ToolFailure late(String keyspace) {
+        return ToolFailure.error(
+                "the change has not finished in time, but may still take effect; see plinth ctl keyspace list, and status "
+                        + keyspace);
+    }
+}

@@ -1,0 +1,92 @@
+package dev.plinth.tools.keyspace;
+
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.KeyspaceEntry;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.keyspaces.admin.MemberReport.Detail;
+import dev.plinth.keyspaces.admin.Outcome;
+import dev.plinth.keyspaces.admin.ReplicaReport;
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.server.diagnostics.Amounts;
+import dev.plinth.tools.client.CallFailure;
+import java.util.List;
+
+/** Warns of what a successful change leaves to the operator. Nothing here fails the command. */
+record FollowUpWarnings(Invocation run, MemberConnections members) {
+    /**
+     * A client resumes its watch at the revision that it had reached, whichever store responds. It
+     * then gets no error, and no events until that store has reached the revision too.
+     *
+     * @param before a report from before the change
+     */
+    void warnOfEarlierClients(MemberReport before, Outcome outcome) {
+        KeyspaceEntry keyspace = outcome.keyspace();
+        if (keyspace != null
+                && before.keyspaces().stream()
+                        .anyMatch(other -> !other.id().equals(keyspace.id()))) {
+            run.warn(
+                    "another keyspace has had this name. Restart its clients, or their watches and"
+                            + " caches miss changes, because this one has other revisions");
+        }
+    }
+
+    /** Another program may have the port, which a member only learns when it tries to open it. */
+    void warnOfClosedPort(Address before, Outcome outcome) {
+        KeyspaceEntry keyspace = outcome.keyspace();
+        if (keyspace == null
+                || keyspace.address().port() == 0
+                || keyspace.address().port() == before.port()) {
+            return;
+        }
+        try {
+            MemberConnections.Survey<MemberReport> survey = members.reports(request());
+            for (MemberReport.Member member : survey.members()) {
+                var response = survey.responses().get(member.id());
+                if (response != null) {
+                    replicas(response.document(), keyspace).stream()
+                            .flatMap(replica -> replica.problems().stream())
+                            .forEach(problem ->
+                                    run.warn(MemberConnections.name(member) + ": " + problem));
+                }
+            }
+        } catch (CallFailure e) {
+            run.warn("cannot ask whether the port is open: " + e.text());
+        }
+    }
+
+    /** As in etcd, a larger quota does not end the alarm. */
+    void warnOfRefusedPuts(String endpoint, Outcome outcome) {
+        KeyspaceEntry keyspace = outcome.keyspace();
+        if (keyspace == null) {
+            return;
+        }
+        try {
+            MemberReport report =
+                    members.call(endpoint, KeyspaceCalls.REPORT, request(), MemberReport.class);
+            for (ReplicaReport replica : replicas(report, keyspace)) {
+                if (replica.sizeBytes() >= keyspace.quotaBytes()) {
+                    run.warn(
+                            "its database has %s already, so it refuses puts"
+                                    .formatted(Amounts.bytes((double) replica.sizeBytes())));
+                } else if (replica.alarms().contains("NOSPACE")) {
+                    run.warn(
+                            "the alarm NOSPACE stays until you run plinth ctl keyspace disarm "
+                                    + keyspace.name());
+                }
+            }
+        } catch (CallFailure e) {
+            run.warn("cannot ask whether it has room now: " + e.text());
+        }
+    }
+
+    private MemberReport.Request request() {
+        return new MemberReport.Request(run.name(), Detail.REPLICAS);
+    }
+
+    private static List<ReplicaReport> replicas(MemberReport report, KeyspaceEntry keyspace) {
+        return report.replicas().stream()
+                .filter(replica ->
+                        replica.isRunning() && replica.keyspaceId().equals(keyspace.id()))
+                .toList();
+    }
+}

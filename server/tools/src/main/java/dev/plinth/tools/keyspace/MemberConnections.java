@@ -1,0 +1,258 @@
+package dev.plinth.tools.keyspace;
+
+import com.google.protobuf.StringValue;
+import dev.plinth.cli.ParsedFlags;
+import dev.plinth.keyspaces.admin.KeyspaceCalls;
+import dev.plinth.keyspaces.admin.MemberReport;
+import dev.plinth.server.outbound.Endpoint;
+import dev.plinth.server.x509.CertificateNames;
+import dev.plinth.tools.client.CallFailure;
+import dev.plinth.tools.client.ClientSettings;
+import dev.plinth.tools.client.EtcdClient;
+import dev.plinth.tools.diagnostics.MemberRequests;
+import io.grpc.Deadline;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The connections of one command. Each leads to one endpoint, so that its calls go to one member.
+ */
+final class MemberConnections implements AutoCloseable {
+    /** What a member has responded, and where. */
+    record Response<T>(String endpoint, T document) {}
+
+    /**
+     * What all members have responded.
+     *
+     * @param responses by the members' IDs
+     * @param failures why the other members have not, by their IDs
+     * @param refusals the failures of endpoints that have understood the request
+     */
+    record Survey<T>(
+            List<MemberReport.Member> members,
+            Map<String, Response<T>> responses,
+            Map<String, String> failures,
+            List<String> refusals) {}
+
+    private record Attempt<T>(
+            String endpoint, @Nullable T document, @Nullable CallFailure failure) {}
+
+    private final ParsedFlags flags;
+    private final ClientSettings settings;
+    private final Map<String, EtcdClient> clients = new ConcurrentHashMap<>();
+
+    MemberConnections(ParsedFlags flags, ClientSettings settings) {
+        this.flags = flags;
+        this.settings = settings;
+    }
+
+    /** The TLS server names of the endpoints; an empty one for those without. */
+    List<String> ownServerNames() {
+        return settings.endpoints().stream()
+                .map(Endpoint::of)
+                .map(endpoint ->
+                        endpoint.encrypts(settings.tls() != null)
+                                        && CertificateNames.address(endpoint.host()) == null
+                                ? Input.serverName(endpoint.host())
+                                : "")
+                .distinct()
+                .toList();
+    }
+
+    /** A call within {@code --command-timeout}. */
+    <T> T call(
+            String endpoint,
+            MethodDescriptor<StringValue, StringValue> method,
+            Object request,
+            Class<T> type)
+            throws CallFailure {
+        return call(endpoint, method, request, type, MemberRequests.deadline(flags, 0));
+    }
+
+    <T> T call(
+            String endpoint,
+            MethodDescriptor<StringValue, StringValue> method,
+            Object request,
+            Class<T> type,
+            Deadline deadline)
+            throws CallFailure {
+        return MemberRequests.askKeyspaces(client(endpoint), method, request, deadline, type);
+    }
+
+    EtcdClient client(String endpoint) throws CallFailure {
+        EtcdClient client = clients.get(endpoint);
+        if (client == null) {
+            client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)));
+            clients.put(endpoint, client);
+        }
+        return client;
+    }
+
+    /** The report of the first endpoint that is a voter with a current catalog, or else of any. */
+    Response<MemberReport> first(MemberReport.Request request) throws CallFailure {
+        Response<MemberReport> best = null;
+        CallFailure failure = CallFailure.local("--endpoints is empty");
+        for (String endpoint : settings.endpoints()) {
+            try {
+                MemberReport report =
+                        call(endpoint, KeyspaceCalls.REPORT, request, MemberReport.class);
+                if (best == null || report.isCurrent()) {
+                    best = new Response<>(endpoint, report);
+                }
+                if (report.isCurrent()
+                        && report.members().stream()
+                                .anyMatch(one ->
+                                        one.id().equals(report.member()) && !one.isLearner())) {
+                    break;
+                }
+            } catch (CallFailure e) {
+                failure = e;
+            }
+        }
+        if (best == null) {
+            throw failure;
+        }
+        return best;
+    }
+
+    /** The reports of all members. Fails if there is none. */
+    Survey<MemberReport> reports(MemberReport.Request request) throws CallFailure {
+        return askAll(
+                KeyspaceCalls.REPORT,
+                request,
+                MemberReport.class,
+                MemberReport::member,
+                reports -> best(reports).members());
+    }
+
+    static MemberReport best(List<MemberReport> reports) {
+        return reports.stream()
+                .filter(MemberReport::isCurrent)
+                .findFirst()
+                .orElse(reports.getFirst());
+    }
+
+    /**
+     * Asks the endpoints, then the other members at their client URLs. This machine may not reach
+     * those. Fails if no endpoint responds.
+     *
+     * @param memberOf the ID of the member that has sent a response
+     * @param cluster finds the members, given the responses of the endpoints
+     */
+    <T> Survey<T> askAll(
+            MethodDescriptor<StringValue, StringValue> method,
+            Object request,
+            Class<T> type,
+            Function<T, String> memberOf,
+            Function<List<T>, List<MemberReport.Member>> cluster)
+            throws CallFailure {
+        Map<String, Attempt<T>> attempts = new LinkedHashMap<>();
+        Map<String, Response<T>> responses = new LinkedHashMap<>();
+        List<MemberReport.Member> members = List.of();
+        List<String> round = settings.endpoints();
+        while (!round.isEmpty()) {
+            for (Attempt<T> attempt :
+                    MemberRequests.inParallel(
+                            round.stream().distinct().toList(),
+                            endpoint -> attempt(endpoint, method, request, type))) {
+                attempts.put(attempt.endpoint(), attempt);
+                T document = attempt.document();
+                if (document != null) {
+                    responses.putIfAbsent(
+                            memberOf.apply(document), new Response<>(attempt.endpoint(), document));
+                }
+            }
+            if (responses.isEmpty()) {
+                break;
+            }
+            if (members.isEmpty()) {
+                members =
+                        cluster.apply(responses.values().stream().map(Response::document).toList());
+            }
+            round =
+                    members.stream()
+                            .filter(member -> !responses.containsKey(member.id()))
+                            .flatMap(member ->
+                                    member.clientUrls().stream()
+                                            .filter(url -> at(attempts, url) == null)
+                                            .limit(1))
+                            .toList();
+        }
+        return survey(members, responses, attempts);
+    }
+
+    private <T> Attempt<T> attempt(
+            String endpoint,
+            MethodDescriptor<StringValue, StringValue> method,
+            Object request,
+            Class<T> type) {
+        try {
+            return new Attempt<>(endpoint, call(endpoint, method, request, type), null);
+        } catch (CallFailure e) {
+            return new Attempt<>(endpoint, null, e);
+        }
+    }
+
+    /** The attempt that has gone to this URL, however its endpoint was written. */
+    private <T> @Nullable Attempt<T> at(Map<String, Attempt<T>> attempts, String url) {
+        String address = Endpoint.of(url).address();
+        return attempts.values().stream()
+                .filter(attempt -> Endpoint.of(attempt.endpoint()).address().equals(address))
+                .findFirst()
+                .orElse(null);
+    }
+
+    private <T> Survey<T> survey(
+            List<MemberReport.Member> members,
+            Map<String, Response<T>> responses,
+            Map<String, Attempt<T>> attempts)
+            throws CallFailure {
+        List<String> refusals = new ArrayList<>();
+        CallFailure telling = null;
+        for (Attempt<T> attempt : attempts.values()) {
+            CallFailure failure = attempt.failure();
+            if (failure != null && failure.status().getCode() == Status.Code.UNKNOWN) {
+                refusals.add(attempt.endpoint() + ": " + failure.text());
+                telling = failure;
+            } else if (telling == null) {
+                telling = failure;
+            }
+        }
+        if (responses.isEmpty()) {
+            throw telling == null ? CallFailure.local("--endpoints is empty") : telling;
+        }
+        Map<String, String> failures = new LinkedHashMap<>();
+        for (MemberReport.Member member : members) {
+            if (!responses.containsKey(member.id())) {
+                failures.put(member.id(), whyNot(member, attempts));
+            }
+        }
+        return new Survey<>(members, responses, failures, refusals);
+    }
+
+    private <T> String whyNot(MemberReport.Member member, Map<String, Attempt<T>> attempts) {
+        if (member.clientUrls().isEmpty()) {
+            return "it has never started";
+        }
+        String url = member.clientUrls().getFirst();
+        Attempt<T> attempt = at(attempts, url);
+        CallFailure failure = attempt == null ? null : attempt.failure();
+        return url + ": " + (failure == null ? "another member responds there" : failure.text());
+    }
+
+    static String name(MemberReport.Member member) {
+        return member.name().isEmpty() ? member.id() : member.name();
+    }
+
+    @Override
+    public void close() {
+        clients.values().forEach(EtcdClient::close);
+    }
+}
