@@ -13,6 +13,8 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
+import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
@@ -21,6 +23,10 @@ import dev.plinth.mvcc.WriteView;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.watch.WatchEvent;
 import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.server.boot.engine.StorePolicy;
+import dev.plinth.server.clients.policy.CallQuota;
+import dev.plinth.server.clients.policy.ClientPolicy;
+import dev.plinth.server.clients.policy.WatchLimiter;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.replication.consensus.EntryLog;
@@ -269,6 +275,61 @@ class ArchitectureTest {
                         target(owner(belongToAnyOf(FlagValues.class, FlagTable.class)))
                                 .and(target(rawParameterTypes(String.class))))
                 .check(all);
+    }
+
+    /** It is given a {@link StorePolicy} and a {@link ClientPolicy} instead. */
+    @Test
+    void coreDoesNotAskWhetherItServesAKeyspace() {
+        noClasses()
+                .that()
+                .resideInAnyPackage(
+                        "dev.plinth.server.boot..",
+                        "dev.plinth.server.clients..",
+                        "dev.plinth.server.replication..",
+                        "dev.plinth.server.state..",
+                        "dev.plinth.server.memory")
+                .should()
+                .accessTargetWhere(
+                        DescribedPredicate.<JavaAccess<?>>describe(
+                                "it tells the kind of the store",
+                                access ->
+                                        access.getName()
+                                                .matches(
+                                                        "is(Keyspace|Tenant|MainStore)|keyspaceId|tenant")))
+                .check(all);
+    }
+
+    /** The main store has the defaults, and nothing that applies an entry can ask for a limit. */
+    @Test
+    void tenantsLimitsReachNeitherTheMainStoreNorTheApplyPath() {
+        classes()
+                .that()
+                .areAssignableTo(
+                        belongToAnyOf(
+                                StorePolicy.class,
+                                ClientPolicy.class,
+                                CallQuota.class,
+                                WatchLimiter.class))
+                .and(
+                        not(
+                                belongToAnyOf(
+                                        StorePolicy.class,
+                                        ClientPolicy.class,
+                                        CallQuota.class,
+                                        WatchLimiter.class)))
+                .should()
+                .resideInAPackage("dev.plinth.keyspaces.policy")
+                .check(all);
+        classes()
+                .that()
+                .resideInAPackage("dev.plinth.keyspaces.policy")
+                .should()
+                .onlyHaveDependentClassesThat()
+                .resideInAnyPackage("dev.plinth.keyspaces.policy", "dev.plinth.keyspaces.replica")
+                .check(all);
+        forbid(
+                List.of("dev.plinth.server.state..", "dev.plinth.server.replication.."),
+                "dev.plinth.server.clients.policy");
     }
 
     /** Libraries use the JDK's logger, so that their users decide where the lines go. */

@@ -33,6 +33,7 @@ import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
+import dev.plinth.server.state.storage.OpenedLog;
 import dev.plinth.server.state.storage.StorageCheck;
 import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.server.tls.PeerSecurity;
@@ -232,6 +233,14 @@ public final class Bootstrap {
                                 new LogMetrics(metrics),
                                 log)
                         .open(around.dir(), plan, closed.log(), parts);
+        if (plan == null && isEmpty(engine)) {
+            // Old releases left such a log when the first start of a new cluster failed.
+            log.warn(
+                    "the log is empty; if this member does not join an existing cluster, remove"
+                            + " its data directory and start it again",
+                    "data-dir",
+                    around.dir().root().toString());
+        }
         // To open the store, all keys were sorted. That has left garbage in the old generation,
         // which otherwise would not be collected for a long time. A hand-over has saved the index.
         if (inherited == null) {
@@ -239,6 +248,14 @@ public final class Bootstrap {
         }
         return new ProcessAssembly(around, lifecycle, parts, sockets, ports, peerPort, extensions)
                 .start(engine);
+    }
+
+    private static boolean isEmpty(Engine engine) {
+        OpenedLog found = engine.found();
+        return found.snapshotIndex() == 0
+                && found.state().isEmpty()
+                && found.entries().isEmpty()
+                && engine.backend().get().consistentIndex() == 0;
     }
 
     private record Starting(

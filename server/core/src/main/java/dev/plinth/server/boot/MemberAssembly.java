@@ -4,6 +4,7 @@ import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.MemberMetrics;
 import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.clients.status.DiskWatchdog;
@@ -40,6 +41,7 @@ public final class MemberAssembly {
      */
     public MemberAssembly(
             Surroundings around,
+            StorePolicy policy,
             Engine opened,
             MemberThreads threads,
             SecureRandom random,
@@ -50,13 +52,11 @@ public final class MemberAssembly {
         this.threads = threads;
         this.random = random;
         long cost = around.config().auth().bcryptCost();
-        passwords =
-                around.config().identity().isKeyspace()
-                        ? Passwords.onSharedThreads(cost, random, threads.passwords())
-                        : new Passwords(cost, random, threads.passwords());
+        passwords = policy.newPasswords(cost, random, threads.passwords());
         core =
                 MemberCore.wire(
                         around,
+                        policy,
                         opened,
                         Runtime.getRuntime().maxMemory(),
                         random,

@@ -9,6 +9,7 @@ import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Loops;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
@@ -127,7 +128,13 @@ final class ProcessAssembly {
                         sockets.group());
         MemberAssembly wired =
                 new MemberAssembly(
-                        around, opened, threads, random, parts, this::removedFromCluster);
+                        around,
+                        StorePolicy.MAIN,
+                        opened,
+                        threads,
+                        random,
+                        parts,
+                        this::removedFromCluster);
         Engine engine = wired.engine();
         MemberCore core = wired.core();
         Consensus consensus = core.consensus();

@@ -3,6 +3,7 @@ package dev.plinth.server.boot;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.EngineOpener;
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.boot.warmup.ScratchHost;
@@ -117,7 +118,8 @@ final class ScratchMember {
         engine.membership().setClusterVersion(config.compat().minor().concat(".0"), false);
         Surroundings around =
                 new Surroundings(config, dir, host.disk(), host.clock(), metrics, host.log());
-        return new MemberAssembly(around, engine, host.threads(), random, host.parts(), () -> {});
+        return new MemberAssembly(
+                around, StorePolicy.MAIN, engine, host.threads(), random, host.parts(), () -> {});
     }
 
     private NettyPeerTransport transport(MemberAssembly wired, PeerDialer dialer) {

@@ -158,6 +158,7 @@ public record ServerConfig(
             this(name, dataDir, walDir, wasDataDirDefaulted, 0);
         }
 
+        /** For extensions. The core is given a policy instead. */
         public boolean isKeyspace() {
             return keyspaceId != 0;
         }

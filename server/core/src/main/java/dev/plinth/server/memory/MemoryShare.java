@@ -3,7 +3,6 @@ package dev.plinth.server.memory;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
-import org.jspecify.annotations.Nullable;
 
 /** One store's allowances for the parts of the {@link MemoryPlan}. Any thread. */
 public final class MemoryShare {
@@ -33,7 +32,6 @@ public final class MemoryShare {
 
     private final Map<Kind, Allowance> allowances = new EnumMap<>(Kind.class);
     private volatile DiskShare disk = DiskShare.UNLIMITED;
-    private volatile Overdrafts.@Nullable Account overdrafts;
 
     public MemoryShare() {
         for (Kind kind : Kind.values()) {
@@ -48,16 +46,6 @@ public final class MemoryShare {
     /** Notes what the store has given back without saying so. Call this regularly. */
     public void refresh() {
         allowances.values().forEach(Allowance::refresh);
-    }
-
-    /** Sets where a keyspace borrows for watch messages that exceed its budget. */
-    public void limitOverdrafts(Overdrafts.Account account) {
-        overdrafts = account;
-    }
-
-    /** Null if they have no limit. */
-    public Overdrafts.@Nullable Account overdrafts() {
-        return overdrafts;
     }
 
     public void limitDisk(DiskShare share) {

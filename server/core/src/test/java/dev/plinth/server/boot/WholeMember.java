@@ -17,6 +17,7 @@ import dev.plinth.server.boot.engine.EngineOpener;
 import dev.plinth.server.boot.engine.Loops;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.PromotionMetrics;
+import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.boot.formation.NewCluster;
@@ -354,6 +355,7 @@ public final class WholeMember {
         MemberCore core =
                 MemberCore.wire(
                         boot,
+                        StorePolicy.MAIN,
                         engine,
                         around.limits().heapBytes(),
                         around.random(),

@@ -9,10 +9,10 @@ import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.Reservation;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.config.Build;
 import dev.plinth.server.diagnostics.latency.SlowCallRecord;
 import dev.plinth.server.error.EtcdError;
@@ -81,7 +81,7 @@ final class InsightService {
     private SpaceReport measure(InsightRequest request, PrefixLevels levels)
             throws InterruptedException, RefusedException {
         try (Reservation tables = new Reservation(context.memory(), MemoryBudget.Use.READS)) {
-            if (state.memory().tenant() != null) {
+            if (state.policy().chargesBuffers()) {
                 long most = UsageTally.GROUPS_MAX * (GROUP_BYTES + levels.relevantBytes());
                 tables.hold(Math.min(most, INDEX_COPIES * state.store().indexUsedBytes()));
             }
@@ -170,16 +170,13 @@ final class InsightService {
     /** All keyspaces together must fit into the heap. */
     private TrafficReport recordCharged(InsightRequest request, PrefixLevels levels, UnaryCall call)
             throws InterruptedException, RefusedException {
-        TenantMemory tenant = state.memory().tenant();
-        if (tenant == null) {
-            return record(request, levels, call);
-        }
+        CallQuota quota = state.policy().calls();
         long bytes = TrafficRecorder.heapBytesMax(levels);
-        tenant.chargeCall(bytes, /* isVital= */ false);
+        quota.charge(bytes, /* isVital= */ false);
         try {
             return record(request, levels, call);
         } finally {
-            tenant.releaseCall(bytes);
+            quota.release(bytes);
         }
     }
 

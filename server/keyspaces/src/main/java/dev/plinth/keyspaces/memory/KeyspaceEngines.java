@@ -11,7 +11,6 @@ import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.memory.MemoryShare;
 import dev.plinth.server.memory.MemoryShare.Kind;
-import dev.plinth.server.memory.Overdrafts;
 import dev.plinth.server.state.storage.BackendSlot;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
@@ -58,7 +57,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
     private static final long HEAP_BYTES_PER_HISTORY_READ = 64 << 20;
 
     /** Watch messages may exceed the budgets of all keyspaces by such a part of their total. */
-    private static final int OVERDRAFT_PARTS = 4;
+    private static final int OVERCOMMIT_PARTS = 4;
 
     /** The least that is worth guaranteeing: two calls at once, and about 2,000 keys. */
     private static final Map<Kind, Long> LEAST_BYTES =
@@ -77,7 +76,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
 
     private final EngineOptions options;
     private final Map<Kind, MemoryDivision> divisions = new EnumMap<>(Kind.class);
-    private final Overdrafts overdrafts;
+    private final OvercommitPool overcommit;
     private final SharedDisk disk;
     private final MemoryShare mainMemory;
 
@@ -114,7 +113,10 @@ public final class KeyspaceEngines implements ReplicaEngines {
                                         .withAllocationStepBytes(GROWTH_BYTES)
                                         .withPopulate(false),
                                 withSmallBuffer(EngineOptions.SERVER.backend()))
-                        .forSharedHeap(SPILL_BYTES, buildTurn())
+                        .forSharedHeap(
+                                SPILL_BYTES,
+                                buildTurn(),
+                                new Semaphore(MemoryPlan.ofProcess().restoreBytes()))
                         .forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes);
         mainMemory = memory;
         for (Kind kind : Kind.values()) {
@@ -125,9 +127,9 @@ public final class KeyspaceEngines implements ReplicaEngines {
                             totalBytes(kind),
                             task -> reclaim(by -> by.inASecond(task))));
         }
-        overdrafts =
-                new Overdrafts(
-                        totalBytes(Kind.REQUESTS) / OVERDRAFT_PARTS,
+        overcommit =
+                new OvercommitPool(
+                        totalBytes(Kind.REQUESTS) / OVERCOMMIT_PARTS,
                         task -> reclaim(by -> by.inASecond(task)));
         disk =
                 new SharedDisk(
@@ -181,15 +183,14 @@ public final class KeyspaceEngines implements ReplicaEngines {
     }
 
     @Override
-    public void join(Engine engine, DataDir dir, RunningParts parts) {
+    public OvercommitPool.Account join(Engine engine, DataDir dir, RunningParts parts) {
         MemoryShare share = engine.opener().share();
         BackendSlot backend = engine.backend();
         long clusterId = engine.membership().clusterId();
         divisions.forEach(
                 (kind, division) -> division.add(share.of(kind), loan(kind, share, clusterId)));
-        Overdrafts.Account account =
-                overdrafts.open(() -> reclaim(by -> by.disconnect(clusterId, Kind.SHARED)));
-        share.limitOverdrafts(account);
+        OvercommitPool.Account account =
+                overcommit.open(() -> reclaim(by -> by.disconnect(clusterId, Kind.SHARED)));
         SharedDisk.Share files = disk.join(clusterId, dir, () -> backend.get().sizeBytes());
         share.limitDisk(files);
         parts.onClose(
@@ -199,6 +200,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
                     files.close();
                     divisions.forEach((kind, division) -> division.remove(share.of(kind)));
                 });
+        return account;
     }
 
     @Override

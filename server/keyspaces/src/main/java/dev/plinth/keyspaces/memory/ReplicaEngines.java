@@ -16,8 +16,12 @@ public interface ReplicaEngines {
     /** What all stores have together; 0 if there is no limit. */
     long totalBytes(Kind kind);
 
-    /** Gives an opened replica its share of the memory and the disk, until its parts are closed. */
-    void join(Engine engine, DataDir dir, RunningParts parts);
+    /**
+     * Gives an opened replica its share of the memory and the disk, until its parts are closed.
+     *
+     * @return where it borrows beyond that share
+     */
+    OvercommitPool.Account join(Engine engine, DataDir dir, RunningParts parts);
 
     /** Whether a keyspace's replica has stopped for lack of room on the disk, and must stay so. */
     boolean lacksRoom(long clusterId);

@@ -3,6 +3,7 @@ package dev.plinth.keyspaces.replica;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.keyspaces.memory.KeyspaceEngines;
+import dev.plinth.keyspaces.policy.KeyspacePolicy;
 import dev.plinth.keyspaces.threads.SharedThreads;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
@@ -361,8 +362,9 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                     ? "made this replica the only member of its group"
                                     : "this replica has no data, so it cannot go on without the other members");
         }
-        shared.engines().join(engine, dir, parts);
-        return new RunningReplica(shared, watchdog, keyspace, around, engine, life, parts);
+        KeyspacePolicy policy =
+                new KeyspacePolicy(keyspace.clusterId(), shared.engines().join(engine, dir, parts));
+        return new RunningReplica(shared, watchdog, keyspace, around, policy, engine, life, parts);
     }
 
     private boolean hasEntries(DataDir dir) throws IOException, StartException {

@@ -8,6 +8,7 @@ import dev.plinth.server.boot.ConnectedMember;
 import dev.plinth.server.boot.MemberAssembly;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.MemberThreads;
+import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.ExtensionProvider;
 import dev.plinth.server.boot.extension.KeyspaceHost;
@@ -102,6 +103,7 @@ final class RunningReplica implements Replica {
             SharedWatchdog disk,
             Keyspace keyspace,
             Surroundings around,
+            StorePolicy policy,
             Engine engine,
             ReplicaLife life,
             RunningParts parts)
@@ -123,6 +125,7 @@ final class RunningReplica implements Replica {
         MemberAssembly wired =
                 new MemberAssembly(
                         around,
+                        policy,
                         engine,
                         threads,
                         shared.random(),

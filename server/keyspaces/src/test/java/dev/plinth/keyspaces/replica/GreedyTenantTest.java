@@ -37,7 +37,7 @@ import dev.plinth.mvcc.watch.WatchSink;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.Reservation;
-import dev.plinth.server.clients.budget.TenantMemory;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.memory.Allowance;
 import dev.plinth.server.memory.MemoryShare.Kind;
 import dev.plinth.server.observability.Log;
@@ -52,7 +52,6 @@ import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -275,10 +274,10 @@ class GreedyTenantTest {
                 });
         Replica modest = found(host, 2);
         for (Replica each : List.of(replica, modest)) {
-            TenantMemory tenant = Objects.requireNonNull(each.services().state().memory().tenant());
+            ClientPolicy tenant = each.services().state().policy();
             Tokens tokens = each.services().state().auth().tokens();
             AtomicInteger logins = new AtomicInteger();
-            repeatUntilRefused(() -> tenant.chargeCall(1000, /* isVital= */ false));
+            repeatUntilRefused(() -> tenant.calls().charge(1000, /* isVital= */ false));
             repeatUntilRefused(() -> each.services().memory().chargeWatcher(100_000));
             repeatUntilRefused(() -> {
                 tenant.checkLogin();

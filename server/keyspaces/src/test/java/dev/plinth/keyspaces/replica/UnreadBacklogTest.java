@@ -1,6 +1,5 @@
 package dev.plinth.keyspaces.replica;
 
-import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -8,10 +7,11 @@ import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.memory.OvercommitPool;
+import dev.plinth.keyspaces.policy.TenantPolicy;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.memory.MemoryShare.Kind;
-import dev.plinth.server.memory.Overdrafts;
 import dev.plinth.walio.io.LinuxDisk;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -32,17 +32,17 @@ class UnreadBacklogTest {
     @TempDir Path folder;
 
     @Test
-    void theyShareTheirOverdraftsAndOneThatStopsRepaysItsOwn() throws Exception {
+    void theyShareTheirOvercommitPoolAndOneThatStopsRepaysItsOwn() throws Exception {
         try (TestHost host =
                 new TestHost(new LinuxDisk(), folder.resolve("data"), new ConcurrentHashMap<>())) {
             List<Replica> replicas = new ArrayList<>();
-            List<Overdrafts.Account> accounts = new ArrayList<>();
+            List<OvercommitPool.Account> accounts = new ArrayList<>();
             for (int id = 1; id <= 2; id++) {
                 Keyspace keyspace = TestHost.keyspace("k" + id, id, 0, 0);
                 host.replicas.found(keyspace, 1, null);
                 Replica replica = host.open(keyspace).announced().replica();
                 replicas.add(replica);
-                accounts.add(requireNonNull(replica.services().memory().share().overdrafts()));
+                accounts.add(((TenantPolicy) replica.services().state().policy()).overcommit());
             }
             Runnable waiter = () -> {};
 
@@ -68,7 +68,6 @@ class UnreadBacklogTest {
                 replicas.add(host.open(keyspace).announced().replica());
             }
 
-            // A client brings the services of its keyspace into being.
             List<TenantClient> clients = new ArrayList<>();
             for (Replica replica : replicas) {
                 clients.add(new TenantClient(replica));

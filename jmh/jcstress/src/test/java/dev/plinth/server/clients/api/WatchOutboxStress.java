@@ -3,6 +3,7 @@ package dev.plinth.server.clients.api;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.fair.DeliveryJob;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.walio.io.SystemClock;
 import org.openjdk.jcstress.annotations.Actor;
@@ -34,7 +35,7 @@ public class WatchOutboxStress {
                     Runnable::run,
                     new DeliveryJob(Runnable::run, null),
                     MemoryBudget.unbounded(),
-                    /* isTenant= */ false,
+                    ClientPolicy.UNLIMITED,
                     null,
                     new WatchSendTimes(new Metrics(), new SystemClock()),
                     () -> {},

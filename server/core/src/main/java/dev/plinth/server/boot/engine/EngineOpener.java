@@ -49,7 +49,6 @@ import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.util.List;
-import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -58,11 +57,6 @@ import org.jspecify.annotations.Nullable;
  * reads the state to start from. All access to the system goes through the given disk and clock.
  */
 public final class EngineOpener {
-
-    /** Many replicas open at a time, on the one heap of the process. */
-    private static final Semaphore KEYSPACES_SORT_BYTES =
-            new Semaphore(MemoryPlan.ofProcess().restoreBytes());
-
     private final ServerConfig config;
     private final EngineOptions options;
     private final Disk disk;
@@ -199,7 +193,7 @@ public final class EngineOpener {
                                 config.storage().compactionBatch(),
                                 config.storage().compactionPauseNanos(),
                                 MemoryPlan.ofProcess().restoreBytes(),
-                                config.identity().isKeyspace() ? KEYSPACES_SORT_BYTES : null));
+                                options.sortBytes()));
         parts.onClose("store", store);
         if (options.spillBytes() > 0) {
             limitEvents(store, opener.share().of(MemoryShare.Kind.REQUESTS));
@@ -228,18 +222,6 @@ public final class EngineOpener {
                     MemberIds.text(metadata.memberId()),
                     "commit-index",
                     found.state().commit());
-            if (!config.identity().isKeyspace()
-                    && found.snapshotIndex() == 0
-                    && found.state().isEmpty()
-                    && found.entries().isEmpty()
-                    && backend.consistentIndex() == 0) {
-                // Old releases left such a log when the first start of a new cluster failed.
-                log.warn(
-                        "the log is empty; if this member does not join an existing cluster, remove"
-                                + " its data directory and start it again",
-                        "data-dir",
-                        dir.root().toString());
-            }
         } else {
             log.info(
                     "starting local member",

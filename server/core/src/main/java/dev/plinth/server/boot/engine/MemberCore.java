@@ -8,7 +8,6 @@ import dev.plinth.server.clients.api.SpaceCheck;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryMetrics;
 import dev.plinth.server.clients.budget.StoreMemory;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.MemberState;
@@ -72,6 +71,7 @@ import java.util.random.RandomGenerator;
  * @param states provides snapshots for members that miss entries which the log no longer has
  */
 public record MemberCore(
+        StorePolicy policy,
         Consensus consensus,
         Applier applier,
         AuthStore auth,
@@ -90,6 +90,7 @@ public record MemberCore(
      */
     public static MemberCore wire(
             Surroundings around,
+            StorePolicy policy,
             Engine engine,
             long heapBytes,
             RandomGenerator random,
@@ -106,7 +107,7 @@ public record MemberCore(
                 new BackendQuota(config.storage().quotaBytes(), () -> backend.get().sizeBytes());
         StorageVersionMonitor storageVersion =
                 new StorageVersionMonitor(backend, engine.membership(), config.compat(), log);
-        AuthStore auth = authStore(engine, around, random, passwords);
+        AuthStore auth = authStore(engine, around, policy, random, passwords);
         ReceivedSnapshots received =
                 new ReceivedSnapshots(
                         around.disk(), dir.snap(), log, around.metrics(), around.clock());
@@ -163,6 +164,7 @@ public record MemberCore(
                 consensus(
                         engine,
                         around,
+                        policy,
                         parts,
                         hooks,
                         new MemoryPlan(heapBytes),
@@ -199,9 +201,15 @@ public record MemberCore(
                         recorder.operations()::ranges);
         consensus.applyWith(applier::apply);
         SuspectSnapshots guard =
-                new SuspectSnapshots(consensus.member(), engine.alarms(), config, clock, log);
+                new SuspectSnapshots(
+                        consensus.member(),
+                        engine.alarms(),
+                        config,
+                        policy.publishesNames(),
+                        clock,
+                        log);
         PinnedStates states = new PinnedStates(backend, consensus.applyLoop()::viewAt, guard);
-        return new MemberCore(consensus, applier, auth, quota, recorder, received, states);
+        return new MemberCore(policy, consensus, applier, auth, quota, recorder, received, states);
     }
 
     /** Collects what the services for clients need. */
@@ -227,13 +235,17 @@ public record MemberCore(
                 memory.isBounded()
                         ? StoreMemory.of(engine.store(), plan, MemberCore::memoryBytes, share)
                         : StoreMemory.unbounded(engine.store(), share);
+        // The totals of the process. Only a policy that limits them charges anything.
         share.of(MemoryShare.Kind.SETTINGS).outOf(plan::tenantSettingBytes);
         share.of(MemoryShare.Kind.TOKENS).outOf(plan::tenantTokenBytes);
         share.of(MemoryShare.Kind.CALLS).outOf(plan::tenantCallBytes);
-        if (config.identity().isKeyspace()) {
-            stored.limitTenant(
-                    new TenantMemory(auth, engine.alarms(), engine.store().quotas(), share));
-        }
+        ServiceLimits limits =
+                new ServiceLimits(
+                        (int) requests.requestBytesMax(),
+                        (int) Math.min(requests.txnOpsMax(), Integer.MAX_VALUE),
+                        requests.watchProgressNanos(),
+                        config.raft().electionMillis() * MILLI,
+                        config.raft().requestTimeoutNanos());
         new MemoryMetrics(around.metrics())
                 .register(memory, stored, consensus::droppedForwardedWrites);
         memory.countSecondsOn(threads.timer());
@@ -246,16 +258,12 @@ public record MemberCore(
                         auth,
                         quota,
                         stored,
+                        policy.newClientPolicy(engine, auth, memory, limits),
                         config.steward().isReplica(),
                         new OtherStores()),
                 cluster,
                 threads,
-                new ServiceLimits(
-                        (int) requests.requestBytesMax(),
-                        (int) Math.min(requests.txnOpsMax(), Integer.MAX_VALUE),
-                        requests.watchProgressNanos(),
-                        config.raft().electionMillis() * MILLI,
-                        config.raft().requestTimeoutNanos()),
+                limits,
                 memory,
                 new Measurements(
                         clock,
@@ -304,7 +312,11 @@ public record MemberCore(
     }
 
     private static AuthStore authStore(
-            Engine engine, Surroundings around, RandomGenerator random, Passwords passwords)
+            Engine engine,
+            Surroundings around,
+            StorePolicy policy,
+            RandomGenerator random,
+            Passwords passwords)
             throws StartException {
         ServerConfig config = around.config();
         Clock clock = around.clock();
@@ -313,7 +325,7 @@ public record MemberCore(
                 engine.backend().get(),
                 TokenKinds.make(
                         config.auth().tokens(),
-                        config.identity().keyspaceId(),
+                        policy,
                         () -> new SimpleTokens(ttlNanos, clock, random),
                         clock,
                         around.log()),
@@ -323,6 +335,7 @@ public record MemberCore(
     private static Consensus consensus(
             Engine engine,
             Surroundings around,
+            StorePolicy policy,
             Consensus.Parts parts,
             MemberHooks hooks,
             MemoryPlan plan,
@@ -334,9 +347,6 @@ public record MemberCore(
         OpenedLog found = engine.found();
         MemoryShare share = engine.opener().share();
         Allowance logBytes = share.of(MemoryShare.Kind.LOG).outOf(plan::logBytes);
-        // While the member is alone, its raft loop does the work of the other two. That would
-        // block a thread that the raft loops of all keyspaces share.
-        boolean drivesWorkers = !config.identity().isKeyspace();
         try {
             return new Consensus(
                     new Consensus.Settings(
@@ -347,7 +357,7 @@ public record MemberCore(
                             WalFiles.form(engine.version().current()),
                             raft.requestTimeoutNanos(),
                             engine.version(),
-                            drivesWorkers,
+                            policy.mayBlockRaftLoop(),
                             share.of(MemoryShare.Kind.FORWARDED).outOf(plan::proposalBytes),
                             logBytes,
                             new LogTruncator.Settings(

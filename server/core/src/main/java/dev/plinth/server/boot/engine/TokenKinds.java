@@ -24,24 +24,23 @@ public final class TokenKinds {
 
     /** Fails if a start would fail because of {@code --auth-token}. */
     public static void check(String flag, Clock clock, Log log) throws StartException {
-        var _ = make(flag, 0, NoTokens::new, clock, log);
+        var _ = make(flag, StorePolicy.MAIN, NoTokens::new, clock, log);
     }
 
     /**
      * Creates the tokens' issuer.
      *
      * @param flag type of token, then its options: {@code jwt,sign-method=RS256,ttl=10m}
-     * @param keyspaceId 0 for the member's own store
      * @param simple creates the issuer for type {@code simple}
      */
     static Tokens make(
-            String flag, long keyspaceId, Supplier<? extends Tokens> simple, Clock clock, Log log)
+            String flag,
+            StorePolicy policy,
+            Supplier<? extends Tokens> simple,
+            Clock clock,
+            Log log)
             throws StartException {
-        // The member has warned of the flag, so its keyspaces need not.
-        Log warnings =
-                keyspaceId == 0
-                        ? log
-                        : log.scoped("keyspace-id", Long.toHexString(keyspaceId), _ -> true);
+        Log warnings = policy.flagWarnings(log);
         int comma = flag.indexOf(',');
         String kind = comma < 0 ? flag : flag.substring(0, comma);
         try {
@@ -60,7 +59,7 @@ public final class TokenKinds {
                         warnings.warn("unknown JWT options", "option", option);
                     }
                     JwtTokens tokens = options.tokens(TokenKinds::read, TokenKinds::nanos, clock);
-                    yield keyspaceId == 0 ? tokens : tokens.onlyFor(keyspaceId);
+                    yield policy.scope(tokens);
                 }
                 case "" -> new NoTokens();
                 default -> {

@@ -7,7 +7,6 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.budget.StoreMemory;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
@@ -16,6 +15,8 @@ import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.clients.encoding.FastPathWrite;
 import dev.plinth.server.clients.fair.CallScheduler;
 import dev.plinth.server.clients.fair.RequestKeys;
+import dev.plinth.server.clients.policy.ClientPolicy;
+import dev.plinth.server.clients.policy.ResponseCharging;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Flow;
@@ -86,15 +87,6 @@ final class Admission {
     /** Nested transactions may contain far more operations than {@code --max-txn-ops}. */
     static final int SHORT_TXN_OPERATIONS = 1024;
 
-    /** Responses whose size is not estimated could at worst take such a part of the budget. */
-    private static final int UNESTIMATED_BUDGET_PARTS = 4;
-
-    /** A response of the main store may exceed its reservation by so many of the largest pairs. */
-    private static final int UNRESERVED_PAIRS = 2;
-
-    /** One of a keyspace may exceed it by this much, which the charge for its call covers. */
-    private static final int UNRESERVED_TENANT_BYTES = 4 << 10;
-
     /** Requests that wait for a limit may hold such a part of the budget. */
     private static final int DELAYED_BUDGET_PARTS = 8;
 
@@ -105,8 +97,8 @@ final class Admission {
     private final MemoryBudget memory;
     private final Executor pool;
     private final int txnOperationsMax;
-    private final int pairBytes;
-    private final boolean isKeyspace;
+    private final ClientPolicy policy;
+    private final ResponseCharging charging;
     private final CallGuard guard;
     private final SpaceCheck space;
     private final RequestValidator validator;
@@ -149,20 +141,16 @@ final class Admission {
         this.reads = reads;
         this.scheduler = context.scheduler();
         // Values may be older than a limit that was lowered.
-        this.pairBytes =
+        int pairBytes =
                 Math.max(
                         context.limits().requestBytesMax(),
                         ServiceLimits.DEFAULT.requestBytesMax());
-        this.isKeyspace = storeMemory.tenant() != null;
+        this.policy = context.state().policy();
+        this.charging = policy.newResponseCharging(memory, pairBytes);
         this.sizes =
                 new ResponseSizes(
-                        store.watchHub()::isWatched,
-                        memory.limitBytes(),
-                        isKeyspace ? pairBytes : 0);
-        long pairs = memory.limitBytes() / UNESTIMATED_BUDGET_PARTS / pairBytes;
-        // Such a part for each keyspace would exceed the heap, so they estimate all responses.
-        int permits = isKeyspace ? 0 : Math.clamp(pairs, 0, Integer.MAX_VALUE);
-        this.unestimated = new Semaphore(permits);
+                        store.watchHub()::isWatched, memory.limitBytes(), charging.prepaidBytes());
+        this.unestimated = new Semaphore(charging.unestimatedWritesMax());
         this.endUnestimated = unestimated::release;
     }
 
@@ -306,13 +294,18 @@ final class Admission {
         if (call.isFastPath()) {
             space.check(FastPathWrite.chargeBytes(call.summary()));
             if (FastPathWrite.hasPut(call.summary())) {
+                policy.checkPut();
                 storeMemory.checkPut(FastPathWrite.hasLease(call.summary()));
             }
         } else if (call.message() instanceof PutRequest put) {
             space.check(BackendQuota.charge(put));
+            policy.checkPut();
             storeMemory.check(put);
         } else if (call.message() instanceof TxnRequest txn) {
             space.check(BackendQuota.charge(txn));
+            if (policy.arePutsRefused() && StoreMemory.hasPut(txn)) {
+                policy.checkPut();
+            }
             storeMemory.check(txn);
         }
         return true;
@@ -326,9 +319,7 @@ final class Admission {
             default -> {
                 TxnRequest txn = (TxnRequest) call.message();
                 call.hasManyOperations = validator.checkOperations(txn) > SHORT_TXN_OPERATIONS;
-                if (isKeyspace) {
-                    validator.checkKeyspaceRanges(txn);
-                }
+                policy.checkTxn(txn);
             }
         }
         return true;
@@ -433,7 +424,7 @@ final class Admission {
             call.whenEnded(endUnestimated);
             return true;
         }
-        if (!call.isCaughtUp && (isKeyspace ? deletesRange(call) : mayKeepTooMuch(call))) {
+        if (!call.isCaughtUp && charging.mustCatchUp(call.message())) {
             call.isCaughtUp = true;
             member.readBarrier(CallBarrier.pinning(call, () -> repeat(Step.TURN, call)));
             return false;
@@ -445,77 +436,14 @@ final class Admission {
                         case DeleteRangeRequest delete -> sizes.responseBytes(delete, view);
                         default -> sizes.responseBytes((TxnRequest) call.message(), view, call);
                     };
-            int kept = isKeyspace ? keptValues(call) : 0;
-            return kept > 0
-                    ? reserveWithKept(call, bytes, kept)
-                    : call.reserve(bytes, () -> repeat(Step.TURN, call));
+            call.keptBytes = charging.keptBytes(call.message());
+            return charging.reserve(call, bytes, call.keptBytes, () -> repeat(Step.TURN, call));
         }
     }
 
-    private static int keptValues(KvCall call) {
-        return switch (call.message()) {
-            case PutRequest put -> put.getIgnoreValue() ? 1 : 0;
-            case TxnRequest txn -> ResponseSizes.keptValues(txn);
-            default -> 0;
-        };
-    }
-
-    /** A tenant could enlarge the values before the entry is applied, so each counts in full. */
-    private boolean reserveWithKept(KvCall call, long responseBytes, int kept)
-            throws RefusedException {
-        long eachBytes = (long) ResponseSizes.KEPT_COPIES * pairBytes;
-        call.keptBytes = kept * eachBytes;
-        long bytes = call.keptBytes + responseBytes;
-        // Beside many busy keyspaces, a share may be too small even for one value.
-        if (kept == 1 && eachBytes > memory.largestBytes() && call.tryOverdraw(bytes)) {
-            return true;
-        }
-        Reservation.checkAttainable(
-                memory,
-                bytes,
-                largest ->
-                        "in a keyspace, each of its "
-                                + kept
-                                + " puts with ignore_value counts as "
-                                + eachBytes
-                                + " bytes, because the value may grow, so at most "
-                                + largest / eachBytes
-                                + " fit; send fewer, or send the values");
-        return call.reserve(bytes, () -> repeat(Step.TURN, call));
-    }
-
-    /**
-     * A member that is behind does not know all keys that a range delete will find. Their
-     * tombstones could take more than the heap that all keyspaces share.
-     */
-    private static boolean deletesRange(KvCall call) {
-        return switch (call.message()) {
-            case DeleteRangeRequest delete -> !delete.getRangeEnd().isEmpty();
-            case TxnRequest txn -> ResponseSizes.deletesRange(txn);
-            default -> false;
-        };
-    }
-
-    /**
-     * All members must copy the values that an entry keeps, however large they are by then. So a
-     * member that may be behind does not trust its own sizes if the difference could be large.
-     */
-    private boolean mayKeepTooMuch(KvCall call) {
-        if (!(call.message() instanceof TxnRequest txn)) {
-            return false;
-        }
-        long bytesMax = (long) ResponseSizes.keptValues(txn) * pairBytes;
-        return bytesMax > memory.limitBytes() / UNESTIMATED_BUDGET_PARTS;
-    }
-
-    /**
-     * Other writes may have outdated the estimate. In the main store, a few pairs more need no
-     * further memory. A tenant could have those in thousands of calls at once.
-     */
+    /** Other writes may have outdated the estimate. */
     boolean mayReturn(KvCall call, long bytes) {
-        return isKeyspace
-                ? call.tryOverdraw(call.keptBytes + bytes - UNRESERVED_TENANT_BYTES)
-                : call.tryReserve(bytes - (long) UNRESERVED_PAIRS * pairBytes);
+        return charging.mayReturn(call, call.keptBytes + bytes);
     }
 
     private boolean identify(KvCall call) throws RefusedException {

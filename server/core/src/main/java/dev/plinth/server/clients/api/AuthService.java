@@ -8,10 +8,10 @@ import dev.plinth.api.etcdserverpb.AuthenticateRequest;
 import dev.plinth.api.etcdserverpb.AuthenticateResponse;
 import dev.plinth.api.etcdserverpb.InternalAuthenticateRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.auth.AuthNames;
@@ -24,7 +24,6 @@ import dev.plinth.server.state.result.ResponseBody;
 import io.grpc.Status;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Users, roles, and tokens for passwords. Passwords are hashed and checked here, on a few separate
@@ -41,7 +40,7 @@ final class AuthService {
     private final Proposer proposer;
     private final Callers callers;
     private final Executor slow;
-    private final @Nullable TenantMemory tenant;
+    private final ClientPolicy policy;
 
     AuthService(MemberState state, Passwords passwords, Proposer proposer, Callers callers) {
         this.member = state.member();
@@ -50,7 +49,7 @@ final class AuthService {
         this.proposer = proposer;
         this.callers = callers;
         this.slow = passwords.threads();
-        this.tenant = state.memory().tenant();
+        this.policy = state.policy();
     }
 
     /**
@@ -61,7 +60,7 @@ final class AuthService {
      */
     void administer(int field, MessageLite request, UnaryCall call) {
         callers.identify(
-                call, caller -> proposer.writeSetting(field, request, caller, call, tenant));
+                call, caller -> proposer.writeSetting(field, request, caller, call, policy));
     }
 
     /** Like {@link #administer}, for a request that only reads. */
@@ -172,9 +171,7 @@ final class AuthService {
     private void checkThenPropose(AuthenticateRequest request, UnaryCall call)
             throws RefusedException {
         long revision = auth.checkPassword(request.getName(), request.getPassword());
-        if (tenant != null) {
-            tenant.checkLogin();
-        }
+        policy.checkLogin();
         InternalAuthenticateRequest entry =
                 InternalAuthenticateRequest.newBuilder()
                         .setName(request.getName())

@@ -12,6 +12,7 @@ import dev.plinth.server.clients.encoding.FastPathWrite;
 import dev.plinth.server.clients.encoding.PlainEncoding;
 import dev.plinth.server.clients.encoding.QuotaNormalizer;
 import dev.plinth.server.clients.encoding.RequestDecoder;
+import dev.plinth.server.clients.policy.ResponseCharging;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Flow;
@@ -33,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>One thread at a time works on it.
  */
-final class KvCall extends UnaryCall implements Proposal, KeptRequest, CancellationCheck {
+final class KvCall extends UnaryCall
+        implements Proposal, KeptRequest, CancellationCheck, ResponseCharging.Memory {
     enum Kind {
         RANGE(0, RequestDecoder.of(KVGrpc.getRangeMethod())),
         PUT(InternalRaftRequest.PUT_FIELD_NUMBER, RequestDecoder.of(KVGrpc.getPutMethod())),
@@ -71,7 +73,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     boolean hasBegunToRead;
     boolean isLongRead;
 
-    /** In a keyspace, the part of the reservation that is for kept values, not for the response. */
+    /** The part of the reservation that is for kept values, not for the response. */
     long keptBytes;
 
     /** Null until it is needed, and if calls are not scheduled. */

@@ -19,7 +19,6 @@ import dev.plinth.mvcc.HashResult;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.error.MvccException;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.Obstacle;
@@ -48,7 +47,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Operations on a single member: status, alarms, hashes, defragmentation. None of them runs on an
@@ -76,13 +74,11 @@ final class MaintenanceService {
     private final Upgrades upgrades;
     private final ServingState serving;
     private final Executor reads;
-    private final @Nullable TenantMemory tenant;
 
     MaintenanceService(
             ServiceContext context, Proposer proposer, Callers callers, ServingState serving) {
         this.serving = serving;
         this.state = context.state();
-        this.tenant = context.state().memory().tenant();
         this.reads = context.threads().reads();
         this.clock = context.measurements().clock();
         Metrics metrics = context.measurements().metrics();
@@ -138,7 +134,11 @@ final class MaintenanceService {
                         auth.checkAdmin(caller);
                     }
                     proposer.writeSetting(
-                            InternalRaftRequest.ALARM_FIELD_NUMBER, request, caller, call, tenant);
+                            InternalRaftRequest.ALARM_FIELD_NUMBER,
+                            request,
+                            caller,
+                            call,
+                            state.policy());
                 });
     }
 

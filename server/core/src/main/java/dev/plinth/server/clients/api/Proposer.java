@@ -3,8 +3,8 @@ package dev.plinth.server.clients.api;
 import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.UnaryCall;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.EntryProposal;
 import dev.plinth.server.replication.member.LocalMember;
@@ -97,18 +97,14 @@ final class Proposer {
     /**
      * Proposes a change of users, roles or alarms, and responds to the call with the result.
      *
-     * @param tenant must have room for it; null in the main store
+     * @param policy must have room for it
      */
     void writeSetting(
-            int field,
-            MessageLite request,
-            Caller caller,
-            UnaryCall call,
-            @Nullable TenantMemory tenant)
+            int field, MessageLite request, Caller caller, UnaryCall call, ClientPolicy policy)
             throws RefusedException {
-        Runnable done = tenant == null ? () -> {} : tenant.promise(request);
+        Runnable done = policy.reserveSetting(request);
         try {
-            write(field, request, caller, new Promised(new Response(call), done));
+            write(field, request, caller, new Reserved(new Response(call), done));
         } catch (RefusedException refused) {
             done.run();
             throw refused;
@@ -164,8 +160,8 @@ final class Proposer {
         }
     }
 
-    /** The proposal ends the promise, because it may outlast a call that is cancelled. */
-    private record Promised(Outcome outcome, Runnable done) implements Outcome {
+    /** The proposal ends the reservation, because it may outlast a call that is cancelled. */
+    private record Reserved(Outcome outcome, Runnable done) implements Outcome {
         @Override
         public @Nullable UnaryCall call() {
             return outcome.call();

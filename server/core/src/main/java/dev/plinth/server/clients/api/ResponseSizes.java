@@ -10,6 +10,7 @@ import dev.plinth.mvcc.RangeQuery.SortTarget;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.error.MvccException;
+import dev.plinth.server.clients.policy.ResponseCharging;
 import dev.plinth.server.state.apply.CancellationCheck;
 import dev.plinth.server.state.apply.RangeQueries;
 import dev.plinth.server.state.apply.RangeSize;
@@ -34,9 +35,6 @@ final class ResponseSizes {
     private static final int COPY_BYTES = 48;
 
     private static final int USUAL_COPIED_BYTES = 64;
-
-    /** A value that a put keeps is copied into the write buffer, and then into pages or events. */
-    static final int KEPT_COPIES = 2;
 
     /**
      * What a deletion needs per key, beside the key's bytes. Only a quarter is on the heap. The
@@ -179,41 +177,9 @@ final class ResponseSizes {
         }
         long stored = responseBytes(RangeQuery.ofKey(request.getKey().toByteArray()), view);
         return (request.getPrevKv() ? stored : 0)
-                + (request.getIgnoreValue() ? KEPT_COPIES * Math.max(0, stored - prepaidBytes) : 0);
-    }
-
-    /** The most puts with {@code ignore_value} that a transaction can carry out. */
-    static int keptValues(TxnRequest request) {
-        return Math.max(keptValues(request.getSuccessList()), keptValues(request.getFailureList()));
-    }
-
-    private static int keptValues(List<RequestOp> branch) {
-        int count = 0;
-        for (RequestOp op : branch) {
-            if (op.hasRequestTxn()) {
-                count += keptValues(op.getRequestTxn());
-            } else if (op.getRequestPut().getIgnoreValue()) {
-                count++;
-            }
-        }
-        return count;
-    }
-
-    /** Whether any branch of a transaction deletes an interval. */
-    static boolean deletesRange(TxnRequest request) {
-        return deletesRange(request.getSuccessList()) || deletesRange(request.getFailureList());
-    }
-
-    private static boolean deletesRange(List<RequestOp> branch) {
-        for (int i = 0; i < branch.size(); i++) {
-            RequestOp op = branch.get(i);
-            if (op.hasRequestTxn()
-                    ? deletesRange(op.getRequestTxn())
-                    : !op.getRequestDeleteRange().getRangeEnd().isEmpty()) {
-                return true;
-            }
-        }
-        return false;
+                + (request.getIgnoreValue()
+                        ? ResponseCharging.KEPT_COPIES * Math.max(0, stored - prepaidBytes)
+                        : 0);
     }
 
     long responseBytes(DeleteRangeRequest request, ReadView view) {

@@ -9,7 +9,6 @@ import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.ChargedCall;
@@ -23,6 +22,7 @@ import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.fair.RequestKeys;
 import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.observability.Counter;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.rpc.Call;
@@ -165,20 +165,16 @@ public final class Services {
                         context.threads().timer());
         List<ServedMethod> all = new ArrayList<>(own);
         all.addAll(serving.methods(context.memory(), log));
-        TenantMemory tenant = context.state().memory().tenant();
+        CallQuota quota = context.state().policy().calls();
         for (ServedMethod method :
                 new ConcurrencyServices(
-                                local,
-                                context.threads().background(),
-                                context.memory(),
-                                tenant,
-                                log)
+                                local, context.threads().background(), context.memory(), quota, log)
                         .methods()) {
             all.add(new ServedMethod(method.descriptor(), guard.before(method.handler())));
         }
-        if (tenant != null) {
+        if (quota.isBounded()) {
             all.replaceAll(method ->
-                    ChargedCall.around(method, tenant, RequestKeys.exemptOf(method.descriptor())));
+                    ChargedCall.around(method, quota, RequestKeys.exemptOf(method.descriptor())));
         }
         return all;
     }

@@ -66,7 +66,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
     private final Log log;
     private final UnaryScheduler scheduler;
 
-    /** Null in the main store, whose backup must not depend on the memory that clients leave. */
+    /** Null if the policy does not charge buffers. */
     private final @Nullable MemoryBudget memory;
 
     SnapshotStream(ServiceContext context) {
@@ -79,7 +79,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
     private SnapshotStream(ServiceContext context, ServiceContext called) {
         MemberState state = context.state();
         Measurements measurements = context.measurements();
-        this.memory = called.state().memory().tenant() == null ? null : called.memory();
+        this.memory = called.state().policy().chargesBuffers() ? called.memory() : null;
         this.scheduler = called.scheduler();
         this.clock = measurements.clock();
         this.seconds =

@@ -88,9 +88,6 @@ final class WatchHandler implements Call.Handler {
         this.sendTimes =
                 new WatchSendTimes(
                         context.measurements().metrics(), context.measurements().clock());
-        if (context.state().memory().tenant() != null) {
-            context.memory().showWholeBacklog();
-        }
         this.callers = callers;
         this.observers = context.measurements().observers();
         this.context = context;

@@ -3,15 +3,19 @@ package dev.plinth.server.clients.api;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.server.clients.budget.ConnectionBacklog;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.CallGuard;
-import dev.plinth.server.clients.call.UnreadEvents;
-import dev.plinth.server.clients.call.UnreadEvents.Permit;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.UnreadResponses;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.WatchPart;
 import dev.plinth.server.clients.fair.DeliveryJob;
+import dev.plinth.server.clients.policy.ClientPolicy;
+import dev.plinth.server.clients.policy.WatchLimiter;
+import dev.plinth.server.clients.policy.WatchLimiter.Grant;
 import dev.plinth.server.fair.Flow;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.LocalMember;
@@ -38,8 +42,8 @@ import org.jspecify.annotations.Nullable;
  * anyway. Bulk work goes to the delivery pool, so that it does not hold up the loop's other calls.
  * There, the streams take turns.
  *
- * <p>{@link WatchSender} builds the responses with events. In a keyspace, {@link UnreadEvents}
- * limits what the client has not read.
+ * <p>{@link WatchSender} builds the responses with events. The store's {@link WatchLimiter} limits
+ * what the client has not read.
  *
  * <p>Any thread may add messages; nothing here blocks.
  */
@@ -89,7 +93,7 @@ final class WatchOutbox {
             WatchEvents events,
             long revision,
             long bytes,
-            Permit permit)
+            Grant grant)
             implements Message {}
 
     /** The next part of events with long previous pairs. Always the first in the queue. */
@@ -97,7 +101,7 @@ final class WatchOutbox {
 
     private final Call call;
     private final Log log;
-    private final UnreadEvents unread;
+    private final WatchLimiter limiter;
     private final WatchSender sender;
     private final Executor loop;
     private final DeliveryJob delivery;
@@ -145,7 +149,7 @@ final class WatchOutbox {
                 call::later,
                 new DeliveryJob(context.threads().deliveries(), flow),
                 context.memory(),
-                context.state().memory().tenant() != null,
+                context.state().policy(),
                 context.measurements().log(),
                 times,
                 room,
@@ -160,7 +164,7 @@ final class WatchOutbox {
             Executor loop,
             DeliveryJob delivery,
             MemoryBudget memory,
-            boolean isTenant,
+            ClientPolicy policy,
             Log log,
             WatchSendTimes times,
             Runnable room,
@@ -168,10 +172,15 @@ final class WatchOutbox {
         this.call = call;
         this.log = log;
         Runnable wake = this::wake;
-        this.unread = new UnreadEvents(call, memory, isTenant, wake);
+        UnreadResponses connection = Client.of(call).unread();
+        this.limiter =
+                policy.newWatchLimiter(
+                        call,
+                        connection == null ? new ConnectionBacklog() : connection.events(),
+                        wake);
         this.sender =
                 new WatchSender(
-                        call, member, store, messageBytesMax, memory, unread, log, times, wake);
+                        call, member, store, messageBytesMax, memory, limiter, log, times, wake);
         this.loop = loop;
         this.delivery = delivery;
         this.memory = memory;
@@ -196,7 +205,7 @@ final class WatchOutbox {
             if (isDiscarded) {
                 return;
             }
-            unread.responseQueued(encoded.size());
+            limiter.responseQueued(encoded.size());
             messages.add(new Response(encoded, kind));
             responseCount++;
         }
@@ -214,7 +223,7 @@ final class WatchOutbox {
     }
 
     private boolean hasRoomForResponse() {
-        return responseCount < RESPONSES_MAX && unread.fitsResponse(responseCount);
+        return responseCount < RESPONSES_MAX && limiter.fitsResponse(responseCount);
     }
 
     private void responseSent() {
@@ -235,7 +244,7 @@ final class WatchOutbox {
      *     when no one needs them
      */
     boolean offer(long watchId, Delivery how, WatchEvents events, long revision) {
-        long bytes = unread.chargeOf(events, how.previousPairs);
+        long bytes = limiter.chargeOf(events, how.previousPairs);
         synchronized (messages) {
             if (isDiscarded) {
                 return true;
@@ -243,8 +252,8 @@ final class WatchOutbox {
             // A stream that can send may exceed the quarter, so that it makes progress. A
             // stalled one must not: events from history are copies, and each stream would hold one.
             boolean canSend = eventCount == 0 && call.isReady();
-            Permit permit = canSend ? unread.tryReserve(bytes, how.previousPairs) : null;
-            if (permit != null) {
+            Grant grant = canSend ? limiter.tryReserve(bytes, how.previousPairs) : null;
+            if (grant != null) {
                 memory.chargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES);
             } else if (eventCount >= EVENTS_MAX
                     || (eventCount > 0 && eventBytes + bytes > EVENT_BYTES_MAX)
@@ -252,12 +261,12 @@ final class WatchOutbox {
                 refused = true;
                 return false;
             } else {
-                permit = Permit.WITHOUT_LOAN;
+                grant = Grant.FREE;
             }
             eventCount++;
             eventBytes += bytes;
-            unread.queued(bytes);
-            messages.add(new Events(watchId, how, events, revision, bytes, permit));
+            limiter.queued(bytes);
+            messages.add(new Events(watchId, how, events, revision, bytes, grant));
             return true;
         }
     }
@@ -289,7 +298,7 @@ final class WatchOutbox {
     /** Call this when the call is over. */
     void ended() {
         discard();
-        unread.close();
+        limiter.close();
         sender.close();
         delivery.endTurn(/* isMeasured= */ false);
     }
@@ -307,9 +316,9 @@ final class WatchOutbox {
             if ((message instanceof Rest rest ? rest.of() : message) instanceof Events of) {
                 events++;
                 bytes += of.bytes();
-                unread.dequeued(of.bytes(), of.permit());
+                limiter.dequeued(of.bytes(), of.grant());
             } else if (message instanceof Response response) {
-                unread.responseDequeued(response.encoded().size());
+                limiter.responseDequeued(response.encoded().size());
             }
         }
         sent(events, bytes);
@@ -406,9 +415,9 @@ final class WatchOutbox {
             switch (next) {
                 case Response(EncodedResponse encoded, WatchSendTimes.Kind kind) -> {
                     int size = encoded.size();
-                    unread.responseDequeued(size);
+                    limiter.responseDequeued(size);
                     call.sendMessage(encoded);
-                    unread.sent(call, size);
+                    limiter.sent(call, size);
                     times.sent(kind, 0, begun);
                     responseSent();
                 }
@@ -459,7 +468,7 @@ final class WatchOutbox {
             }
         } finally {
             if (!isPutBack) {
-                unread.dequeued(message.bytes(), message.permit());
+                limiter.dequeued(message.bytes(), message.grant());
                 sent(1, message.bytes());
             }
         }

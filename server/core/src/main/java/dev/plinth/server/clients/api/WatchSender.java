@@ -7,11 +7,11 @@ import dev.plinth.server.clients.api.WatchOutbox.Events;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.UnreadResponse;
 import dev.plinth.server.clients.call.Client;
-import dev.plinth.server.clients.call.UnreadEvents;
 import dev.plinth.server.clients.call.UnreadResponses;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.WatchBody;
 import dev.plinth.server.clients.encoding.WatchPart;
+import dev.plinth.server.clients.policy.WatchLimiter;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.rpc.Call;
@@ -47,7 +47,7 @@ final class WatchSender {
     private final KeyValueStore store;
     private final int messageBytesMax;
     private final MemoryBudget memory;
-    private final UnreadEvents unreadEvents;
+    private final WatchLimiter limiter;
     private final Log log;
     private final WatchSendTimes times;
     private final Runnable wake;
@@ -77,7 +77,7 @@ final class WatchSender {
             KeyValueStore store,
             int messageBytesMax,
             MemoryBudget memory,
-            UnreadEvents unreadEvents,
+            WatchLimiter limiter,
             Log log,
             WatchSendTimes times,
             Runnable wake) {
@@ -86,7 +86,7 @@ final class WatchSender {
         this.store = store;
         this.messageBytesMax = messageBytesMax;
         this.memory = memory;
-        this.unreadEvents = unreadEvents;
+        this.limiter = limiter;
         this.log = log;
         this.times = times;
         this.wake = wake;
@@ -95,8 +95,8 @@ final class WatchSender {
 
     /** Gives back the memory of what the client has read. May wake other streams. */
     void releaseWhatIsRead() {
-        if (unreadEvents.isStalled() && call.isReady()) {
-            unreadEvents.wasRead();
+        if (limiter.isStalled() && call.isReady()) {
+            limiter.wasRead();
         }
         if (isPartSent && call.isReady()) {
             releasePart();
@@ -111,7 +111,7 @@ final class WatchSender {
 
     /** Whether the call takes another message. Any thread. */
     boolean hasRoom() {
-        return call.isReady() || unreadEvents.maySendAhead();
+        return call.isReady() || limiter.maySendAhead();
     }
 
     /** Whether the next part waits for its connection or for memory. Any thread. */
@@ -132,9 +132,9 @@ final class WatchSender {
         WatchBody whole;
         if (message.delivery().previousPairs) {
             // The events keep that much alive anyway, and all streams share it.
-            long added = UnreadEvents.PREVIOUS_RATIO_MAX * events.encodedBytes();
+            long added = WatchLimiter.PREVIOUS_RATIO_MAX * events.encodedBytes();
             int usualMax = Math.clamp(added, UNMEASURED_BYTES, UNMEASURED_BYTES_MAX);
-            int addedMax = unreadEvents.addedBytesMax(events, usualMax);
+            int addedMax = limiter.addedBytesMax(events, usualMax);
             List<byte[]> encoded = events.encodedWithPrevious(store, addedMax);
             if (encoded == null) {
                 return partOf(message, 0);
@@ -144,7 +144,7 @@ final class WatchSender {
             whole = WatchBody.of(message.watchId(), events);
         }
         sendWhole(message, whole);
-        unreadEvents.sent(call, whole.size());
+        limiter.sent(call, whole.size());
         times.sent(WatchSendTimes.Kind.EVENTS, events.size(), begun);
         return null;
     }

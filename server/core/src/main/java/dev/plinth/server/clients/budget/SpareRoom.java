@@ -34,7 +34,7 @@ public final class SpareRoom {
     private long provisionalBytes;
     private long keptBytes;
 
-    SpareRoom(LongSupplier limitBytes) {
+    public SpareRoom(LongSupplier limitBytes) {
         this.limitBytes = limitBytes;
     }
 

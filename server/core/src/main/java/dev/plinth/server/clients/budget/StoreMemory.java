@@ -15,7 +15,6 @@ import java.util.Locale;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Limits what a member keeps in memory for its data: the key index, and the leases with their keys.
@@ -100,7 +99,6 @@ public final class StoreMemory {
     private final MemoryShare share;
     private final Part index;
     private final Part leases;
-    private @Nullable TenantMemory tenant;
 
     private StoreMemory(
             KeyValueStore store,
@@ -160,16 +158,6 @@ public final class StoreMemory {
         return new StoreMemory(store, 0, () -> 0, 0, share);
     }
 
-    /** Adds the limits of a keyspace. Call this before its services are created. */
-    public void limitTenant(TenantMemory limits) {
-        tenant = limits;
-    }
-
-    /** Null in the main store. */
-    public @Nullable TenantMemory tenant() {
-        return tenant;
-    }
-
     public List<Part> parts() {
         return List.of(index, leases);
     }
@@ -181,9 +169,6 @@ public final class StoreMemory {
 
     /** The same for a put that is not decoded. */
     public void checkPut(boolean hasLease) throws RefusedException {
-        if (tenant != null) {
-            tenant.checkPut();
-        }
         if (isDiskShort()) {
             throw RefusedException.of(EtcdError.NO_SPACE);
         }
@@ -197,13 +182,10 @@ public final class StoreMemory {
 
     /** Refuses a transaction if one of its puts would be refused, in whichever branch. */
     public void check(TxnRequest txn) throws RefusedException {
-        if (tenant != null && hasPut(txn, _ -> true)) {
-            tenant.checkPut();
-        }
-        if (isDiskShort() && hasPut(txn, _ -> true)) {
+        if (isDiskShort() && hasPut(txn)) {
             throw RefusedException.of(EtcdError.NO_SPACE);
         }
-        if (mustCompact() && hasPut(txn, _ -> true)) {
+        if (mustCompact() && hasPut(txn)) {
             throw index.refusal();
         }
         if (areLeasesFull() && hasPut(txn, put -> put.getLease() != 0)) {
@@ -241,6 +223,11 @@ public final class StoreMemory {
      */
     public boolean mustCompact() {
         return index.isFull() && store.compactRevision() < store.currentRevision();
+    }
+
+    /** Whether any branch of a transaction has a put. */
+    public static boolean hasPut(TxnRequest txn) {
+        return hasPut(txn, _ -> true);
     }
 
     private static boolean hasPut(TxnRequest txn, Predicate<PutRequest> wanted) {

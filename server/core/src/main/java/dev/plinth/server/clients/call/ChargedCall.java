@@ -3,8 +3,8 @@ package dev.plinth.server.clients.call;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3lockpb.LockGrpc;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.encoding.ErrorMapping;
+import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.ServedMethod;
 import dev.plinth.server.state.result.RefusedException;
@@ -15,8 +15,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A tenant's call, which counts while it is open or pinned. The limit of streams holds for each
- * connection, so a few connections could fill the heap. For the call's loop.
+ * A call that counts against a {@link CallQuota} while it is open or pinned. For the call's loop.
  */
 public final class ChargedCall implements Call.Listener {
     private static final long CALL_BYTES = 6 << 10;
@@ -36,31 +35,31 @@ public final class ChargedCall implements Call.Listener {
     private static final String RENEWAL = LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
 
     private final Call call;
-    private final TenantMemory memory;
+    private final CallQuota quota;
     private final boolean isContender;
     private Call.Listener inner = Call.Listener.NONE;
     private long heldBytes;
 
-    private ChargedCall(Call call, TenantMemory memory, boolean isContender) {
+    private ChargedCall(Call call, CallQuota quota, boolean isContender) {
         this.call = call;
-        this.memory = memory;
+        this.quota = quota;
         this.isContender = isContender;
     }
 
     /**
-     * The same method, which refuses the calls for which its keyspace has no room.
+     * The same method, which refuses the calls for which the quota has no room.
      *
      * @param exempt the requests that get through even then; null if it has none
      */
     public static ServedMethod around(
-            ServedMethod method, TenantMemory memory, @Nullable ExemptRequests exempt) {
+            ServedMethod method, CallQuota quota, @Nullable ExemptRequests exempt) {
         MethodDescriptor<?, ?> descriptor = method.descriptor();
         boolean isRenewal = RENEWAL.equals(descriptor.getFullMethodName());
         boolean isContender = CONTENDERS.contains(String.valueOf(descriptor.getServiceName()));
         return new ServedMethod(
                 descriptor,
                 call ->
-                        new ChargedCall(call, memory, isContender)
+                        new ChargedCall(call, quota, isContender)
                                 .start(method.handler(), isRenewal, exempt));
     }
 
@@ -74,7 +73,7 @@ public final class ChargedCall implements Call.Listener {
         long bytes = (isContender ? CONTENDER_BYTES : CALL_BYTES) + call.headers().bytes();
         Status refusal = charge(bytes, isRenewal);
         if (refusal != null && exempt != null) {
-            return new SpareCall(call, handler, exempt, memory.spareRoom(), refusal).start(bytes);
+            return new SpareCall(call, handler, exempt, quota.spareRoom(), refusal).start(bytes);
         }
         if (passes(refusal)) {
             if (isRenewal || isContender) {
@@ -97,7 +96,7 @@ public final class ChargedCall implements Call.Listener {
     /** Returns the refusal if there is no room. */
     private @Nullable Status charge(long bytes, boolean isVital) {
         try {
-            memory.chargeCall(bytes, isVital);
+            quota.charge(bytes, isVital);
             heldBytes += bytes;
             return null;
         } catch (RefusedException refused) {
@@ -162,9 +161,9 @@ public final class ChargedCall implements Call.Listener {
             inner.ended();
         } finally {
             if (bytes > 0 && inner instanceof PinnedCall pinned && pinned.isPinned()) {
-                pinned.whenDropped(() -> memory.releaseCall(bytes));
+                pinned.whenDropped(() -> quota.release(bytes));
             } else {
-                memory.releaseCall(bytes);
+                quota.release(bytes);
             }
         }
     }

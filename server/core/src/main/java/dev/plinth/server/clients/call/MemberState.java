@@ -4,6 +4,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.clients.budget.StoreMemory;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.BackendQuota;
@@ -18,6 +19,7 @@ import java.util.function.Supplier;
  * @param auth users, roles and tokens
  * @param quota limit for the size of the database
  * @param memory limits for the key index and the leases
+ * @param policy further limits for its clients
  * @param servesAsLearner whether it is a replica: it serves all calls even without a vote
  * @param others the keyspaces beside it
  */
@@ -29,6 +31,7 @@ public record MemberState(
         AuthStore auth,
         BackendQuota quota,
         StoreMemory memory,
+        ClientPolicy policy,
         boolean servesAsLearner,
         OtherStores others) {
     public Lessor lessor() {

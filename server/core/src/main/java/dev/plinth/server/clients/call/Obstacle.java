@@ -2,7 +2,7 @@ package dev.plinth.server.clients.call;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.server.clients.budget.StoreMemory;
-import dev.plinth.server.clients.budget.TenantMemory;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.replication.member.LocalMember;
 import java.util.List;
 import java.util.Locale;
@@ -85,10 +85,9 @@ public enum Obstacle {
     }
 
     private boolean failsHealth(MemberState state) {
-        TenantMemory tenant = state.memory().tenant();
         return switch (this) {
             case DISK, SNAPSHOT, INDEX, CALLS -> true;
-            case SETTINGS -> tenant != null && tenant.arePutsRefused();
+            case SETTINGS -> state.policy().arePutsRefused();
             // Puts go on, and a restart would renew all leases.
             case LEASES, TOKENS -> false;
             // As in etcd, the store is healthy until the first refused put raises the alarm.
@@ -101,7 +100,7 @@ public enum Obstacle {
     private boolean holds(MemberState state) {
         LocalMember member = state.member();
         StoreMemory memory = state.memory();
-        TenantMemory tenant = memory.tenant();
+        ClientPolicy policy = state.policy();
         return switch (this) {
             case NO_VERSION -> member.clusterVersion() == null;
             case NO_LEADER -> !member.expectsLeader();
@@ -115,9 +114,9 @@ public enum Obstacle {
             case SNAPSHOT -> memory.lacksSnapshot(member.appliedIndex());
             case INDEX -> memory.mustCompact();
             case LEASES -> memory.areLeasesFull();
-            case SETTINGS -> tenant != null && tenant.areSettingsFull();
-            case TOKENS -> tenant != null && tenant.areTokensFull();
-            case CALLS -> tenant != null && tenant.areCallsFull(ChargedCall.USUAL_BYTES);
+            case SETTINGS -> policy.areSettingsFull();
+            case TOKENS -> policy.areTokensFull();
+            case CALLS -> policy.calls().isFull(ChargedCall.USUAL_BYTES);
         };
     }
 

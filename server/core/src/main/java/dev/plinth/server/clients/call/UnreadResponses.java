@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.call;
 
+import dev.plinth.server.clients.budget.ConnectionBacklog;
 import dev.plinth.server.memory.MemoryPlan;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -41,8 +42,7 @@ public final class UnreadResponses {
 
     private final Set<Runnable> waitingStreams = new LinkedHashSet<>();
 
-    /** What the connection's watch streams hold in a keyspace, apart from long parts. */
-    final UnreadEvents.OfConnection events = new UnreadEvents.OfConnection();
+    private final ConnectionBacklog events = new ConnectionBacklog();
 
     /** Written with the lock held. */
     private volatile long bytes;
@@ -55,6 +55,13 @@ public final class UnreadResponses {
 
     public UnreadResponses(long bytesMax) {
         this.bytesMax = bytesMax;
+    }
+
+    /**
+     * What the connection's watch streams hold, apart from long parts, if their policy counts it.
+     */
+    public ConnectionBacklog events() {
+        return events;
     }
 
     /** The unread responses and parts of watch streams together. */

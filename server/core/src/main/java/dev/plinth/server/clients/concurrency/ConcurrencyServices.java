@@ -4,12 +4,12 @@ import com.google.protobuf.Message;
 import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.SimpleHandler;
 import dev.plinth.server.clients.call.SingleRequest;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.rpc.ServedMethod;
 import io.grpc.MethodDescriptor;
@@ -19,21 +19,16 @@ import io.grpc.StatusRuntimeException;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A member's lock and election services.
  *
  * @param own the member's other services
  * @param background runs the calls, which wait for a long time
- * @param tenant is charged for what the calls keep; null in the main store
+ * @param quota is charged for what the calls keep
  */
 public record ConcurrencyServices(
-        LocalServices own,
-        Executor background,
-        MemoryBudget memory,
-        @Nullable TenantMemory tenant,
-        Log log) {
+        LocalServices own, Executor background, MemoryBudget memory, CallQuota quota, Log log) {
     /** Computes the response. May block as long as necessary. */
     private interface Unary<Q, R> {
         R run(Q request, ContenderStore contenders) throws StatusException, InterruptedException;
@@ -77,7 +72,7 @@ public record ConcurrencyServices(
     }
 
     private <Q> void run(Body<Q> body, Q request, SingleRequest receiver) {
-        ContenderStore contenders = new ContenderStore(new OwnCalls(own, receiver, tenant));
+        ContenderStore contenders = new ContenderStore(new OwnCalls(own, receiver, quota));
         try {
             body.run(request, contenders, receiver);
         } catch (StatusException | StatusRuntimeException e) {

@@ -3,13 +3,13 @@ package dev.plinth.server.clients.concurrency;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.MessageLite;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.SingleRequest;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.local.LocalCall;
 import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.result.RefusedException;
@@ -39,7 +39,7 @@ final class OwnCalls {
     private static final long KEPT_COPIES = 3;
 
     private final LocalServices services;
-    private final @Nullable TenantMemory tenant;
+    private final CallQuota quota;
     private final SingleRequest received;
     private final Call outer;
     private final Headers headers;
@@ -53,8 +53,8 @@ final class OwnCalls {
     private long chargedBytes;
     private boolean hasEnded;
 
-    OwnCalls(LocalServices services, SingleRequest request, @Nullable TenantMemory tenant) {
-        this.tenant = tenant;
+    OwnCalls(LocalServices services, SingleRequest request, CallQuota quota) {
+        this.quota = quota;
         this.services = services;
         this.received = request;
         this.outer = request.call();
@@ -65,26 +65,26 @@ final class OwnCalls {
 
     private synchronized void ended() {
         hasEnded = true;
-        if (tenant != null && chargedBytes > 0) {
-            tenant.releaseCall(chargedBytes);
+        if (chargedBytes > 0) {
+            quota.release(chargedBytes);
         }
         events.add(() -> {});
     }
 
     /**
-     * Charges a tenant for a key or value of the store that the call keeps while it waits, also for
-     * its client to read. This replaces the previous charge.
+     * Charges a key or value of the store that the call keeps while it waits, also for its client
+     * to read. This replaces the previous charge.
      */
     synchronized void keeps(int bytes) throws StatusException {
         long more = (bytes <= KEPT_BYTES_FREE ? 0 : KEPT_COPIES * bytes) - chargedBytes;
-        if (tenant == null || hasEnded || more == 0) {
+        if (hasEnded || more == 0) {
             return;
         }
         try {
             if (more > 0) {
-                tenant.chargeCall(more, /* isVital= */ false);
+                quota.charge(more, /* isVital= */ false);
             } else {
-                tenant.releaseCall(-more);
+                quota.release(-more);
             }
         } catch (RefusedException refused) {
             throw ErrorMapping.status(refused).asException();

@@ -10,6 +10,7 @@ import dev.plinth.server.clients.json.JsonResponses;
 import dev.plinth.server.clients.json.JsonSplitter;
 import dev.plinth.server.clients.json.JsonSyntaxException;
 import dev.plinth.server.clients.local.LocalCall;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.rpc.Call;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
@@ -41,12 +42,6 @@ final class GatewayCall implements Exchange {
     /** Responses with a larger encoded size are not converted on the event loop. */
     private static final int SHORT_BYTES_MAX = 16 << 10;
 
-    /** So many JSON values may be in any document for a keyspace, as for nested transactions. */
-    private static final long VALUES_BASE = 1 << 16;
-
-    /** A compare and two operations have about 40 values if they spell out every field. */
-    private static final long VALUES_PER_OPERATION = 64;
-
     private static final byte[] EMPTY_REQUEST = JsonMapping.utf8("{}");
 
     private final Function<LocalCall.Caller, LocalCall> starter;
@@ -68,8 +63,7 @@ final class GatewayCall implements Exchange {
     /** Whether a long body waits for its turn. Other services may refuse a call at its start. */
     private final boolean takesTurn;
 
-    /** The main store takes all that etcd takes. A tenant must not fill the memory of all. */
-    private final boolean isKeyspace;
+    private final ClientPolicy policy;
 
     private @Nullable LocalCall call;
     private byte @Nullable [] document;
@@ -103,11 +97,10 @@ final class GatewayCall implements Exchange {
             Executor background,
             Executor parsers,
             int messageBytesMax,
-            int txnOperationsMax,
-            boolean isKeyspace,
+            ClientPolicy policy,
             BodyMemory body) {
         this.body = body;
-        this.isKeyspace = isKeyspace;
+        this.policy = policy;
         this.starter = starter;
         this.json = json;
         this.dialect = dialect;
@@ -123,11 +116,7 @@ final class GatewayCall implements Exchange {
         this.takesTurn = !manyResponses && KVGrpc.SERVICE_NAME.equals(method.getServiceName());
         this.splitter =
                 new JsonSplitter(
-                        documentBytesMax(messageBytesMax),
-                        isKeyspace
-                                ? VALUES_BASE + VALUES_PER_OPERATION * txnOperationsMax
-                                : Long.MAX_VALUE,
-                        this::document);
+                        documentBytesMax(messageBytesMax), policy.jsonValuesMax(), this::document);
         this.requestPrototype =
                 Objects.requireNonNull(
                         ((PrototypeMarshaller<Message>) method.getRequestMarshaller())
@@ -168,7 +157,7 @@ final class GatewayCall implements Exchange {
 
     @Override
     public void buffered(int bytes) {
-        if (isKeyspace && !over) {
+        if (policy.chargesBuffers() && !over) {
             body.keepsFrame(bytes, bodyOwner);
         }
     }
@@ -464,7 +453,7 @@ final class GatewayCall implements Exchange {
         body.release();
         if (!begun) {
             begun = true;
-            if (isKeyspace && manyResponses) {
+            if (policy.chargesBuffers() && manyResponses) {
                 // A message is only charged until the call is asked for the next one.
                 responder.keepQueueShort();
             }

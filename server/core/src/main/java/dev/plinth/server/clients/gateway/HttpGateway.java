@@ -252,8 +252,7 @@ public final class HttpGateway implements DispatchedHttp {
                 background,
                 parsers,
                 options.messageBytesMax(),
-                options.txnOperationsMax(),
-                options.isKeyspace(),
+                options.policy(),
                 new BodyMemory(
                         options.memory(),
                         loop,

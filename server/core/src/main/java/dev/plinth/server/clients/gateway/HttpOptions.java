@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.gateway;
 
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import java.util.Set;
 
 /**
@@ -11,8 +12,7 @@ import java.util.Set;
  * @param hostWhitelist host names accepted in requests without TLS; empty or {@code *} for all
  * @param certificatesNameUsers whether a client's certificate identifies its user
  * @param messageBytesMax maximum message size that a service accepts
- * @param txnOperationsMax value of {@code --max-txn-ops}
- * @param isKeyspace whether the store is that of a tenant, whose requests have further limits
+ * @param policy the store's further limits
  * @param memory the budget that requests wait for
  */
 public record HttpOptions(
@@ -21,8 +21,7 @@ public record HttpOptions(
         Set<String> hostWhitelist,
         boolean certificatesNameUsers,
         int messageBytesMax,
-        int txnOperationsMax,
-        boolean isKeyspace,
+        ClientPolicy policy,
         MemoryBudget memory) {
     public HttpOptions {
         corsOrigins = Set.copyOf(corsOrigins);

@@ -33,7 +33,7 @@ public final class SuspectSnapshots implements PinnedStates.Guard {
     private final LocalMember member;
     private final AlarmStore alarms;
     private final boolean mayOverwrite;
-    private final boolean isKeyspace;
+    private final boolean publishesNames;
     private final long probeNanos;
     private final Clock clock;
     private final Log log;
@@ -44,12 +44,21 @@ public final class SuspectSnapshots implements PinnedStates.Guard {
     private long probedAtNanos;
     private boolean hasProbeFailed;
 
+    /**
+     * @param publishesNames whether each member publishes its name before it serves its first
+     *     client
+     */
     public SuspectSnapshots(
-            LocalMember member, AlarmStore alarms, ServerConfig config, Clock clock, Log log) {
+            LocalMember member,
+            AlarmStore alarms,
+            ServerConfig config,
+            boolean publishesNames,
+            Clock clock,
+            Log log) {
         this.member = member;
         this.alarms = alarms;
         this.mayOverwrite = config.raft().allowsSuspectSnapshots();
-        this.isKeyspace = config.identity().isKeyspace();
+        this.publishesNames = publishesNames;
         this.probeNanos =
                 PROBE_ELECTIONS * TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis());
         this.clock = clock;
@@ -88,12 +97,8 @@ public final class SuspectSnapshots implements PinnedStates.Guard {
         }
     }
 
-    /**
-     * A member publishes its name before it serves its first client. A keyspace's replica publishes
-     * none, but only gets its vote after it has caught up.
-     */
     private boolean isNew(ClusterMember voter) {
-        return voter.name().isEmpty() && !isKeyspace;
+        return publishesNames && voter.name().isEmpty();
     }
 
     /**

@@ -27,9 +27,6 @@ public final class RequestValidator {
      */
     public static final int NESTED_MESSAGES_MAX = 1000;
 
-    /** See {@link #checkKeyspaceRanges}. */
-    static final int KEYSPACE_TXN_RANGES = 1024;
-
     private static final ByteString QUOTA_SPACE = ByteString.copyFromUtf8(NamespaceQuotas.SPACE);
 
     private final int txnOperationsMax;
@@ -112,28 +109,6 @@ public final class RequestValidator {
      */
     public int checkOperations(TxnRequest request) throws RefusedException {
         return checkOperations(request, txnOperationsMax);
-    }
-
-    /**
-     * Limits the compares and operations over ranges of keys in a keyspace's transaction. Each may
-     * visit all keys, nesting allows 100,000 of them, and no member can stop applying an entry. A
-     * transaction without nesting always passes. Never call this while applying, because members
-     * may have different flags.
-     */
-    public void checkKeyspaceRanges(TxnRequest request) throws RefusedException {
-        // The compares and the two branches.
-        long allowed = Math.max(KEYSPACE_TXN_RANGES, 3L * txnOperationsMax);
-        int ranges = TxnRanges.count(request);
-        if (ranges > allowed) {
-            throw RefusedException.of(
-                    EtcdError.TOO_MANY_OPERATIONS,
-                    EtcdError.TOO_MANY_OPERATIONS.status().getDescription()
-                            + ": it has "
-                            + ranges
-                            + " compares and operations with a range_end, including nested ones,"
-                            + " and a keyspace allows "
-                            + allowed);
-        }
     }
 
     /** Checks that no key is written twice in one branch. Slower than the other checks. */

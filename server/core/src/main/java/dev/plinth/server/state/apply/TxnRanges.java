@@ -5,7 +5,7 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import java.util.List;
 
 /** Finds the transactions whose work is not limited by their size. */
-final class TxnRanges {
+public final class TxnRanges {
     private TxnRanges() {}
 
     /** Whether a transaction may compare, read or delete a range of keys. */
@@ -14,7 +14,7 @@ final class TxnRanges {
     }
 
     /** How many compares and operations have a range of keys, in all branches and levels. */
-    static int count(TxnRequest txn) {
+    public static int count(TxnRequest txn) {
         int count = 0;
         for (int i = 0; i < txn.getCompareCount(); i++) {
             if (!txn.getCompare(i).getRangeEnd().isEmpty()) {

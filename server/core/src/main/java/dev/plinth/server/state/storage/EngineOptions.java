@@ -6,7 +6,9 @@ import dev.plinth.mvcc.watch.BuildTurn;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.walio.WalOptions;
+import java.util.concurrent.Semaphore;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Settings of the log and the database that have no flag.
@@ -18,6 +20,7 @@ import java.util.function.LongSupplier;
  * @param exactSnapshotCountMax up to this {@code --snapshot-count}, a snapshot forces a checkpoint
  * @param spillBytes see {@link Backend#spillTo}; 0 keeps all changes and their events on the heap
  * @param buildTurn shared by all stores that spill and are opened with these options
+ * @param sortBytes the heap that such stores share to rebuild their indexes; null for no limit
  */
 public record EngineOptions(
         WalOptions wal,
@@ -26,7 +29,8 @@ public record EngineOptions(
         LongSupplier memoryBytes,
         long exactSnapshotCountMax,
         int spillBytes,
-        BuildTurn buildTurn) {
+        BuildTurn buildTurn,
+        @Nullable Semaphore sortBytes) {
     /** Such counts ask for snapshots at any price. Under larger ones, writes must not wait. */
     private static final long EXACT_SNAPSHOT_COUNT_MAX = 20;
 
@@ -46,7 +50,7 @@ public record EngineOptions(
             BackendOptions backend,
             LongSupplier memoryBytes,
             long exactSnapshotCountMax) {
-        this(wal, database, backend, memoryBytes, exactSnapshotCountMax, 0, new BuildTurn());
+        this(wal, database, backend, memoryBytes, exactSnapshotCountMax, 0, new BuildTurn(), null);
     }
 
     /** Settings for a database that fits into the memory, and whose snapshots can wait. */
@@ -72,12 +76,16 @@ public record EngineOptions(
                 totalBytes,
                 exactSnapshotCountMax,
                 spillBytes,
-                buildTurn);
+                buildTurn,
+                sortBytes);
     }
 
-    /** The same with other values for {@link #spillBytes} and {@link #buildTurn}. */
-    public EngineOptions forSharedHeap(int bytes, BuildTurn turn) {
+    /**
+     * The same with other values for {@link #spillBytes}, {@link #buildTurn} and {@link
+     * #sortBytes}.
+     */
+    public EngineOptions forSharedHeap(int bytes, BuildTurn turn, Semaphore sorting) {
         return new EngineOptions(
-                wal, database, backend, memoryBytes, exactSnapshotCountMax, bytes, turn);
+                wal, database, backend, memoryBytes, exactSnapshotCountMax, bytes, turn, sorting);
     }
 }

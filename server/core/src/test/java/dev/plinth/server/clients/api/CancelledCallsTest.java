@@ -18,9 +18,8 @@ import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3electionpb.LeaderRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.clients.policy.LimitedCalls;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.memory.Allowance;
 import dev.plinth.server.memory.MemoryShare.Kind;
@@ -53,7 +52,7 @@ final class CancelledCallsTest {
 
     private final RefusedException timeout = RefusedException.of(EtcdError.TIMEOUT);
     private final MemoryBudget memory = new MemoryBudget(BUDGET_BYTES);
-    private final Allowance calls = memory.share().of(Kind.CALLS);
+    private final LimitedCalls calls = new LimitedCalls(100 << 10);
     private final Queue<Runnable> pool = new ArrayDeque<>();
     private boolean isPoolStopped;
     private Headers headers = Headers.NONE;
@@ -82,15 +81,7 @@ final class CancelledCallsTest {
 
     private void becomeKeyspace() {
         shareTheProcess();
-        calls.outOf(() -> 100 << 10);
-        MemberState state = around.context.state();
-        state.memory()
-                .limitTenant(
-                        new TenantMemory(
-                                state.auth(),
-                                state.alarms(),
-                                around.store.quotas(),
-                                memory.share()));
+        around.usePolicy(calls);
     }
 
     private void shareTheProcess() {

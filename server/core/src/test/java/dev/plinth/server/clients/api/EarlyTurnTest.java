@@ -4,16 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.ChargedCall;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.Receiver;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.local.LocalCall;
 import dev.plinth.server.clients.local.LocalServices;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.clients.policy.LimitedCalls;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
@@ -56,14 +54,11 @@ final class EarlyTurnTest {
     void bodyForAKeyspaceWaitsForItsTurn(@TempDir Path folder) {
         try (var around =
                 new ServiceSurroundings(folder, MemoryBudget.unbounded(), Runnable::run)) {
-            MemberState state = around.context.state();
-            MemoryShare share = new MemoryShare();
-            share.of(MemoryShare.Kind.CALLS).outOf(() -> 1 << 20);
-            TenantMemory tenant =
-                    new TenantMemory(state.auth(), state.alarms(), around.store.quotas(), share);
             ServedMethod put =
                     ChargedCall.around(
-                            new ServedMethod(KVGrpc.getPutMethod(), Busy::new), tenant, null);
+                            new ServedMethod(KVGrpc.getPutMethod(), Busy::new),
+                            new LimitedCalls(1 << 20),
+                            null);
             MethodTable methods = new MethodTable(List.of(put), _ -> Meter.NONE, 1 << 20);
             LocalCall call =
                     new LocalServices(methods, around.timer)

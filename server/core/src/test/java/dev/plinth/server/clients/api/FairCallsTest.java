@@ -32,6 +32,7 @@ import dev.plinth.server.clients.gateway.HttpOptions;
 import dev.plinth.server.clients.http.CollectedResponse;
 import dev.plinth.server.clients.http.Exchange;
 import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.fair.RateLimitSyntax;
 import dev.plinth.server.observability.ExpositionFormat;
@@ -433,7 +434,13 @@ final class FairCallsTest {
                         new StatusEndpoints(
                                 context.state(), new Metrics(), () -> null, QuietLog.create()),
                         new HttpOptions(
-                                true, Set.of(), Set.of(), false, 1 << 20, 128, false, memory),
+                                true,
+                                Set.of(),
+                                Set.of(),
+                                false,
+                                1 << 20,
+                                ClientPolicy.UNLIMITED,
+                                memory),
                         () -> false,
                         List.of(),
                         pool::add,

@@ -15,6 +15,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.encoding.ErrorMapping;
+import dev.plinth.server.clients.policy.LimitedCalls;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.rpc.Headers;
@@ -173,7 +174,7 @@ final class LateTokenTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void longRequestsThatWaitStayWithinTheBudgetOfAKeyspace(boolean isWatch) {
-        around.becomeKeyspace();
+        around.usePolicy(new LimitedCalls(Integer.MAX_VALUE));
         List<FakeCall> calls = new ArrayList<>();
         for (int i = 0; i < 30; i++) {
             calls.add(sendLongKey(isWatch));
@@ -187,7 +188,7 @@ final class LateTokenTest {
 
     @Test
     void longWatchRequestIsChargedOnlyUntilItIsAnswered() {
-        around.becomeKeyspace();
+        around.usePolicy(new LimitedCalls(Integer.MAX_VALUE));
         FakeCall call = sendLongKey(true);
         assertThat(memory.chargedBytes(Use.REQUESTS)).isGreaterThan(100_000);
         applyTheRest();
@@ -208,7 +209,7 @@ final class LateTokenTest {
     @ValueSource(booleans = {false, true})
     void unfinishedMessagesOnStreamsAreRefusedOnlyInAKeyspace(boolean isKeyspace) {
         if (isKeyspace) {
-            around.becomeKeyspace();
+            around.usePolicy(new LimitedCalls(Integer.MAX_VALUE));
         }
         for (var method :
                 List.of(

@@ -16,7 +16,6 @@ import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.rpc.Headers;
@@ -49,11 +48,7 @@ final class LongTransactionTest {
 
     @BeforeEach
     void open() {
-        open(ServiceLimits.DEFAULT);
-    }
-
-    private void open(ServiceLimits limits) {
-        around = new ServiceSurroundings(folder, new MemoryBudget(64 << 20), pool::add, limits);
+        around = new ServiceSurroundings(folder, new MemoryBudget(64 << 20), pool::add);
     }
 
     @AfterEach
@@ -209,44 +204,9 @@ final class LongTransactionTest {
         assertThat(call.end().getCode()).isEqualTo(Status.Code.DEADLINE_EXCEEDED);
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"compare", "range", "delete"})
-    void keyspaceRefusesTooManyIntervalsBeforeAnyWork(String kind) {
-        around.becomeKeyspace();
-        FakeCall call = call(nested(16, txn(kind, 64, END)).mergeFrom(txn(kind, 1, END)).build());
-
-        assertThat(pool).isEmpty();
-        assertThat(around.member.proposals).isEmpty();
-        assertThat(call.end().getCode()).isEqualTo(Status.Code.INVALID_ARGUMENT);
-        assertThat(call.end().getDescription())
-                .startsWith("etcdserver: too many operations in txn request: ")
-                .contains("1025", "1024");
-    }
-
-    @ParameterizedTest
-    @CsvSource({"true, 16, l", "true, 64, ''", "false, 64, l"})
-    void limitSparesFewerIntervalsAndSingleKeysAndTheMainStore(
-            boolean isKeyspace, int times, String end) {
-        if (isKeyspace) {
-            around.becomeKeyspace();
-        }
-        var _ = call(nested(times, txn("compare", 64, ByteString.copyFromUtf8(end))).build());
-        runPool();
-
-        assertThat(around.member.proposals).hasSize(1);
-    }
-
     @Test
-    void keyspaceTakesAllThatItsFlagAllowsWithoutNesting() {
-        around.close();
-        open(new ServiceLimits(1 << 20, 500, 1, 1, 1));
-        around.becomeKeyspace();
-        var _ =
-                call(
-                        txn("compare", 500, END).toBuilder()
-                                .mergeFrom(txn("range", 500, END))
-                                .mergeFrom(txn("delete", 500, END))
-                                .build());
+    void nestingAllowsAnyNumberOfIntervals() {
+        var _ = call(nested(64, txn("compare", 64, END)).build());
         runPool();
 
         assertThat(around.member.proposals).hasSize(1);

@@ -8,6 +8,7 @@ import dev.plinth.server.clients.listener.ClientListener;
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.clients.status.DebugEndpoints;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.clients.status.WebConsole;
@@ -72,8 +73,7 @@ abstract class OpenClientPort {
                                 Set.of("*"),
                                 false,
                                 messageBytesMax,
-                                128,
-                                false,
+                                ClientPolicy.UNLIMITED,
                                 around.context.memory()),
                         () -> false,
                         List.of(

@@ -24,7 +24,6 @@ import dev.plinth.pagestore.Database;
 import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.StoreMemory;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.call.Measurements;
@@ -34,9 +33,12 @@ import dev.plinth.server.clients.call.SlowCalls;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.context.ServiceLimits;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.memory.MemoryShare;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.member.LeaseCalls;
+import dev.plinth.server.replication.member.Proposal;
+import dev.plinth.server.replication.proposals.WaitRegistry;
 import dev.plinth.server.replication.versions.Downgrades;
 import dev.plinth.server.replication.versions.Upgrades;
 import dev.plinth.server.rpc.Call;
@@ -44,6 +46,7 @@ import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.state.apply.AlarmStore;
+import dev.plinth.server.state.apply.Applier;
 import dev.plinth.server.state.apply.ApplyRecorder;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.apply.NamespaceCheck;
@@ -82,7 +85,7 @@ import org.jspecify.annotations.Nullable;
 public final class ServiceSurroundings implements AutoCloseable {
     private static final int MAP_BYTES = 1 << 20;
 
-    final FakeMember member = new FakeMember();
+    public final FakeMember member = new FakeMember();
     final Metrics metrics = new Metrics();
     final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
 
@@ -93,7 +96,7 @@ public final class ServiceSurroundings implements AutoCloseable {
     final MemoryShare share = new MemoryShare();
     final Backend backend;
     public final KeyValueStore store;
-    public final ServiceContext context;
+    public ServiceContext context;
     final Callers callers;
     private final AuthApplier users;
     private @Nullable MethodTable methods;
@@ -106,7 +109,8 @@ public final class ServiceSurroundings implements AutoCloseable {
         this(folder, memory, threads, ServiceLimits.DEFAULT);
     }
 
-    ServiceSurroundings(Path folder, MemoryBudget memory, Executor threads, ServiceLimits limits) {
+    public ServiceSurroundings(
+            Path folder, MemoryBudget memory, Executor threads, ServiceLimits limits) {
         file = folder.resolve("db");
         backend =
                 Backend.open(
@@ -139,6 +143,7 @@ public final class ServiceSurroundings implements AutoCloseable {
                         auth,
                         new BackendQuota(-1, () -> 0),
                         StoreMemory.unbounded(store, share),
+                        ClientPolicy.UNLIMITED,
                         /* servesAsLearner= */ false,
                         new OtherStores());
         callers = new Callers(state, 1, threads, QuietLog.create());
@@ -220,7 +225,7 @@ public final class ServiceSurroundings implements AutoCloseable {
     }
 
     /** A transaction that only asks whether all keys of an interval are older than a revision. */
-    static TxnRequest allOlderThan(ByteString from, ByteString end, long revision) {
+    public static TxnRequest allOlderThan(ByteString from, ByteString end, long revision) {
         Compare.Builder older =
                 Compare.newBuilder()
                         .setKey(from)
@@ -248,16 +253,57 @@ public final class ServiceSurroundings implements AutoCloseable {
         return methods.find(method).handler();
     }
 
-    /** Adds a tenant's limits, with room for any number of calls. Do this before the first one. */
-    void becomeKeyspace() {
-        MemoryShare share = new MemoryShare();
-        share.of(MemoryShare.Kind.CALLS).outOf(() -> Integer.MAX_VALUE);
-        MemberState state = context.state();
-        state.memory()
-                .limitTenant(new TenantMemory(state.auth(), state.alarms(), store.quotas(), share));
+    /** Replaces the unlimited policy. Do this before the first call or handler. */
+    public void usePolicy(ClientPolicy policy) {
+        MemberState old = context.state();
+        MemberState state =
+                new MemberState(
+                        member,
+                        store,
+                        old.backend(),
+                        old.alarms(),
+                        old.auth(),
+                        old.quota(),
+                        old.memory(),
+                        policy,
+                        old.servesAsLearner(),
+                        old.others());
+        context =
+                new ServiceContext(
+                        state,
+                        context.cluster(),
+                        context.threads(),
+                        context.limits(),
+                        context.memory(),
+                        context.measurements(),
+                        context.passwords(),
+                        context.random());
     }
 
-    FakeCall call(MethodDescriptor<?, ?> method, Headers headers, MessageLite request) {
+    /** Applies a proposal that does not concern the cluster. */
+    public void applyEntry(Proposal proposal) {
+        WaitRegistry waiters = new WaitRegistry();
+        waiters.register(proposal, 0, 1);
+        var state = context.state();
+        var measurements = context.measurements();
+        var auth = new AuthApplier(state.auth(), () -> true);
+        Applier applier =
+                new Applier(
+                        new Applier.State(store, state.alarms(), auth, null, null, () -> 0),
+                        new BackendQuota(-1, () -> 0),
+                        waiters,
+                        () -> {},
+                        measurements.clock(),
+                        measurements.recorder());
+        backend.beginEntry(backend.consistentIndex() + 1, 1);
+        try {
+            applier.apply(proposal.entry(), 0, proposal.entryLength(), true);
+        } finally {
+            backend.endEntry();
+        }
+    }
+
+    public FakeCall call(MethodDescriptor<?, ?> method, Headers headers, MessageLite request) {
         return start(new FakeCall(method, headers), request.toByteArray());
     }
 

@@ -18,32 +18,20 @@ import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.Reservation;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.memory.MemoryShare;
-import dev.plinth.server.replication.member.Proposal;
-import dev.plinth.server.replication.proposals.WaitRegistry;
 import dev.plinth.server.rpc.Headers;
-import dev.plinth.server.state.apply.Applier;
-import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.apply.CancellationCheck;
-import dev.plinth.server.state.auth.AuthApplier;
 import io.grpc.Status;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Collections;
-import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Small writes that need much memory when they are applied. */
 final class SmallRequestsTest {
@@ -125,20 +113,6 @@ final class SmallRequestsTest {
         }
     }
 
-    private void becomeKeyspace() {
-        var state = around.context.state();
-        state.memory()
-                .limitTenant(
-                        new TenantMemory(
-                                state.auth(), state.alarms(), around.store.quotas(), callShare()));
-    }
-
-    private static MemoryShare callShare() {
-        MemoryShare share = new MemoryShare();
-        share.of(MemoryShare.Kind.CALLS).outOf(() -> Integer.MAX_VALUE);
-        return share;
-    }
-
     /** Kubernetes' update of an object, with a compare that fails. */
     private static TxnRequest.Builder outdatedUpdate() {
         return TxnRequest.newBuilder()
@@ -152,30 +126,7 @@ final class SmallRequestsTest {
     }
 
     private void applyProposal() {
-        apply(around.member.proposals.getFirst());
-    }
-
-    @SuppressWarnings("NullAway") // these entries do not concern the cluster
-    private void apply(Proposal proposal) {
-        WaitRegistry waiters = new WaitRegistry();
-        waiters.register(proposal, 0, 1);
-        var state = around.context.state();
-        var measurements = around.context.measurements();
-        var auth = new AuthApplier(state.auth(), () -> true);
-        Applier applier =
-                new Applier(
-                        new Applier.State(around.store, state.alarms(), auth, null, null, () -> 0),
-                        new BackendQuota(-1, () -> 0),
-                        waiters,
-                        () -> {},
-                        measurements.clock(),
-                        measurements.recorder());
-        around.backend.beginEntry(around.backend.consistentIndex() + 1, 1);
-        try {
-            applier.apply(proposal.entry(), 0, proposal.entryLength(), true);
-        } finally {
-            around.backend.endEntry();
-        }
+        around.applyEntry(around.member.proposals.getFirst());
     }
 
     private long count(String key, String end) {
@@ -331,129 +282,25 @@ final class SmallRequestsTest {
     }
 
     @Test
-    void keyspaceRefusesKeptValuesThatCouldGrowBeyondTheBudget() {
-        becomeKeyspace();
-        store(30, 1);
-        FakeCall call = call(TxnRequest.newBuilder().addSuccess(nested(keepAll(30))));
-
-        assertThat(around.member.proposals).isEmpty();
-        assertThat(call.end().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
-        assertThat(call.end().getDescription()).contains("30 puts with ignore_value", "at most 4 ");
-    }
-
-    @Test
-    void keyspaceKeepsAsManyValuesAsItsRefusalSaysWithoutABarrier() {
-        becomeKeyspace();
-        store(4, LARGE_BYTES);
-        around.member.catchUp = () -> fail("no barrier is needed");
-        FakeCall call = call(keepAll(4));
-        applyProposal();
-
-        assertThat(call.end().isOk()).isTrue();
-    }
-
-    private static RequestOp delete(String end) {
-        return RequestOp.newBuilder()
-                .setRequestDeleteRange(
-                        DeleteRangeRequest.newBuilder()
-                                .setKey(key(0))
-                                .setRangeEnd(ByteString.copyFromUtf8(end)))
-                .build();
-    }
-
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void keyspaceThatIsBehindCatchesUpBeforeItMeasuresARangeDelete(boolean isNested) {
-        becomeKeyspace();
-        around.member.catchUp = () -> store(60_000, 1);
-        RequestOp delete = delete("l");
-        RequestOp inner = nested(TxnRequest.newBuilder().addSuccess(delete));
-        FakeCall call =
-                isNested
-                        ? call(TxnRequest.newBuilder().addFailure(inner))
-                        : around.call(
-                                KVGrpc.getDeleteRangeMethod(),
-                                Headers.NONE,
-                                delete.getRequestDeleteRange());
-
-        assertThat(around.member.proposals).isEmpty();
-        assertThat(call.end().getDescription()).contains(TOO_MUCH);
-    }
-
-    @ParameterizedTest
-    @CsvSource({"true, l, 1", "true, '', 0", "false, l, 0"})
-    void onlyRangeDeletesOfKeyspacesWaitForABarrier(boolean isKeyspace, String end, int waits) {
-        if (isKeyspace) {
-            becomeKeyspace();
-        }
+    void rangeDeleteWaitsForNoBarrier() {
         store(1, 1);
-        AtomicInteger barriers = new AtomicInteger();
-        around.member.catchUp = barriers::incrementAndGet;
-        FakeCall call = call(TxnRequest.newBuilder().addSuccess(delete(end)));
+        around.member.catchUp = () -> fail("no barrier is needed");
+        var delete =
+                DeleteRangeRequest.newBuilder()
+                        .setKey(key(0))
+                        .setRangeEnd(ByteString.copyFromUtf8("l"));
+        FakeCall call =
+                call(
+                        TxnRequest.newBuilder()
+                                .addSuccess(RequestOp.newBuilder().setRequestDeleteRange(delete)));
         applyProposal();
 
-        assertThat(barriers).hasValue(waits);
         assertThat(call.end().isOk()).isTrue();
         assertThat(count("k", "l")).isZero();
     }
 
     @Test
-    void keyspaceKeepsOneValueWhileOtherStoresLeaveItLittle() {
-        becomeKeyspace();
-        store(1, 1);
-        memory.share().of(MemoryShare.Kind.REQUESTS).outOf(() -> 1 << 20);
-        memory.share().of(MemoryShare.Kind.UNRESERVED).outOf(() -> 16 << 20);
-        FakeCall call = around.call(KVGrpc.getPutMethod(), Headers.NONE, keep(0));
-        applyProposal();
-
-        assertThat(call.end().isOk()).isTrue();
-    }
-
-    @Test
-    void responseInAKeyspaceDoesNotUseTheMemoryOfKeptValues() {
-        becomeKeyspace();
-        store(1, 1);
-        FakeCall call =
-                call(
-                        keepAll(1)
-                                .addSuccess(
-                                        0,
-                                        RequestOp.newBuilder().setRequestRange(range("k0", ""))));
-        long before = memory.chargedBytes(Use.READS);
-        AtomicLong whileSending = new AtomicLong();
-        call.receiver = _ -> whileSending.set(memory.chargedBytes(Use.READS));
-        store(1, LARGE_BYTES);
-        applyProposal();
-
-        assertThat(whileSending.get() - before).isGreaterThan(LARGE_BYTES - 8192);
-        assertThat(memory.chargedBytes(Use.READS))
-                .as("until the client reads")
-                .isBetween((long) LARGE_BYTES, LARGE_BYTES + 8192L);
-    }
-
-    @ParameterizedTest
-    @ValueSource(ints = {200 << 10, LARGE_BYTES})
-    void unreadResponsesThatHaveGrownStayNearTheBudgetOfAKeyspace(int valueBytes) {
-        becomeKeyspace();
-        store(1, 1);
-        List<FakeCall> calls = Stream.generate(() -> call(outdatedUpdate())).limit(100).toList();
-        store(1, valueBytes);
-        around.member.proposals.forEach(this::apply);
-
-        long unreadBytes = calls.stream().filter(call -> call.end().isOk()).count() * valueBytes;
-        assertThat(unreadBytes).isBetween(memory.limitBytes() / 2, memory.limitBytes() * 5 / 4);
-
-        calls.forEach(call -> call.listener.ended());
-        assertThat(memory.chargedBytes(Use.READS)).isZero();
-        assertThat(memory.share().of(MemoryShare.Kind.UNRESERVED).usedBytes()).isZero();
-    }
-
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void failedUpdateReturnsAGrownValueWhileListsHoldAllMemory(boolean isKeyspace) {
-        if (isKeyspace) {
-            becomeKeyspace();
-        }
+    void failedUpdateReturnsAGrownValueWhileListsHoldAllMemory() {
         store(1, 1);
         FakeCall call = call(outdatedUpdate());
         try (Reservation lists = new Reservation(memory, Use.READS)) {

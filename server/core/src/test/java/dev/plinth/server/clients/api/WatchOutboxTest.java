@@ -9,6 +9,7 @@ import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.fair.DeliveryJob;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
@@ -34,7 +35,7 @@ class WatchOutboxTest {
                     Runnable::run,
                     new DeliveryJob(pool::add, null),
                     new MemoryBudget(BUDGET_BYTES),
-                    /* isTenant= */ false,
+                    ClientPolicy.UNLIMITED,
                     QuietLog.create(),
                     new WatchSendTimes(new Metrics(), TestClock.STOPPED),
                     () -> resumed++,

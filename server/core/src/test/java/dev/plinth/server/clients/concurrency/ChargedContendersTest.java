@@ -15,44 +15,24 @@ import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3electionpb.LeaderRequest;
 import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.api.v3lockpb.LockRequest;
-import dev.plinth.mvcc.KeyValueStore;
-import dev.plinth.mvcc.StoreOptions;
-import dev.plinth.mvcc.backend.Backend;
-import dev.plinth.mvcc.backend.BackendOptions;
-import dev.plinth.mvcc.lease.Lessor;
-import dev.plinth.mvcc.lease.LessorOptions;
-import dev.plinth.pagestore.Database;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.call.SimpleHandler;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.local.LocalServices;
-import dev.plinth.server.memory.Allowance;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.clients.policy.LimitedCalls;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.rpc.ServedMethod;
-import dev.plinth.server.state.apply.AlarmStore;
-import dev.plinth.server.state.auth.AuthStore;
-import dev.plinth.server.state.auth.Passwords;
-import dev.plinth.server.state.auth.SimpleTokens;
 import dev.plinth.server.testing.QuietLog;
-import dev.plinth.server.testing.TestClock;
-import dev.plinth.walio.io.LinuxDisk;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -63,36 +43,10 @@ final class ChargedContendersTest {
     private static final int ROOM_BYTES = 1 << 20;
 
     private final MemoryBudget memory = MemoryBudget.unbounded();
-    private final MemoryShare share = new MemoryShare();
-    private final Allowance calls = share.of(MemoryShare.Kind.CALLS).outOf(() -> ROOM_BYTES);
+    private final LimitedCalls calls = new LimitedCalls(ROOM_BYTES);
     private final List<Long> charges = new ArrayList<>();
-    private Backend backend;
-    private KeyValueStore store;
-    private TenantMemory tenant;
     private boolean isKeyNew = true;
     private boolean isWithdrawn;
-
-    @BeforeEach
-    void open(@TempDir Path folder) {
-        var options = Backend.databaseOptions().withInitialMapBytes(1 << 20).withPopulate(false);
-        Database file = Database.openWithChecksums(new LinuxDisk(), folder.resolve("db"), options);
-        backend = Backend.open(file, BackendOptions.DEFAULT);
-        Lessor lessor = Lessor.recover(backend, LessorOptions.DEFAULT);
-        store = KeyValueStore.open(backend, lessor, StoreOptions.DEFAULT);
-        SecureRandom random = new SecureRandom();
-        AuthStore auth =
-                new AuthStore(
-                        backend,
-                        new SimpleTokens(Long.MAX_VALUE, TestClock.STOPPED, random),
-                        new Passwords(4, random, Runnable::run));
-        tenant = new TenantMemory(auth, new AlarmStore(backend), store.quotas(), share);
-    }
-
-    @AfterEach
-    void close() {
-        store.close();
-        backend.close();
-    }
 
     private static RangeResponse leader() {
         RangeResponse.Builder response = RangeResponse.newBuilder();
@@ -152,7 +106,7 @@ final class ChargedContendersTest {
                         new ServedMethod(WatchGrpc.getWatchMethod(), this::watch));
         LocalServices own = new LocalServices(table(methods), null);
         var services =
-                new ConcurrencyServices(own, Runnable::run, memory, tenant, QuietLog.create());
+                new ConcurrencyServices(own, Runnable::run, memory, calls, QuietLog.create());
         FakeCall call = new FakeCall(method);
         call.receiver = _ -> charges.add(calls.usedBytes());
         call.start(table(services.methods()).find(method).handler(), request.toByteArray());

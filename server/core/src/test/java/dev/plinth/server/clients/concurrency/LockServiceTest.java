@@ -18,6 +18,7 @@ import dev.plinth.server.clients.call.SimpleHandler;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.rpc.ServedMethod;
@@ -80,7 +81,7 @@ final class LockServiceTest {
                                         new LocalServices(keys, null),
                                         Runnable::run,
                                         MemoryBudget.unbounded(),
-                                        null,
+                                        CallQuota.UNLIMITED,
                                         QuietLog.create())
                                 .methods(),
                         _ -> Meter.NONE,

@@ -23,6 +23,7 @@ import dev.plinth.server.clients.call.SingleRequest;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
@@ -104,7 +105,12 @@ final class WaitingContenderTest {
         LocalServices own = new LocalServices(table(List.of(txn, range, watch, delete)), null);
         MethodTable served =
                 table(
-                        new ConcurrencyServices(own, Runnable::run, memory, null, QuietLog.create())
+                        new ConcurrencyServices(
+                                        own,
+                                        Runnable::run,
+                                        memory,
+                                        CallQuota.UNLIMITED,
+                                        QuietLog.create())
                                 .methods());
         long before = liveBytes();
         new FakeCall(method).start(served.find(method).handler(), request.toByteArray());

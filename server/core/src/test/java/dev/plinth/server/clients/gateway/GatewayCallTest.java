@@ -17,6 +17,7 @@ import dev.plinth.server.clients.json.JsonShape;
 import dev.plinth.server.clients.json.JsonSplitter;
 import dev.plinth.server.clients.local.LocalCall;
 import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
@@ -55,8 +56,7 @@ final class GatewayCallTest {
                         Runnable::run,
                         Runnable::run,
                         MESSAGE_BYTES_MAX,
-                        128,
-                        false,
+                        ClientPolicy.UNLIMITED,
                         new BodyMemory(
                                 MemoryBudget.unbounded(), Runnable::run, -1, MESSAGE_BYTES_MAX));
         call.content(Unpooled.copiedBuffer("{\"create_request\":{\"key\":\"aw==\"}}", UTF_8));
@@ -120,8 +120,7 @@ final class GatewayCallTest {
                         Runnable::run,
                         pool,
                         body.length(),
-                        128,
-                        false,
+                        ClientPolicy.UNLIMITED,
                         new BodyMemory(
                                 MemoryBudget.unbounded(), Runnable::run, -1, 2 * body.length()));
         call.content(Unpooled.copiedBuffer(body, UTF_8));

@@ -14,6 +14,7 @@ import dev.plinth.server.clients.json.JsonResponses;
 import dev.plinth.server.clients.json.JsonShape;
 import dev.plinth.server.clients.local.LocalCall;
 import dev.plinth.server.clients.local.LocalServices;
+import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
@@ -31,6 +32,19 @@ final class GatewayMemoryTest {
     private static final int MESSAGE_BYTES_MAX = 2 << 20;
     private static final String UNFINISHED = "{\"x\":\"" + "a".repeat(100_000);
 
+    private static final ClientPolicy STRICT =
+            new ClientPolicy() {
+                @Override
+                public long jsonValuesMax() {
+                    return 73_728;
+                }
+
+                @Override
+                public boolean chargesBuffers() {
+                    return true;
+                }
+            };
+
     private final MemoryBudget memory = new MemoryBudget(1 << 20);
 
     private final class Stream {
@@ -39,11 +53,11 @@ final class GatewayMemoryTest {
         final Queue<Runnable> loop = new ArrayDeque<>();
         final List<Call> served = new ArrayList<>();
 
-        Stream(int txnOperationsMax) {
-            this(txnOperationsMax, /* isKeyspace= */ true);
+        Stream() {
+            this(STRICT);
         }
 
-        Stream(int txnOperationsMax, boolean isKeyspace) {
+        Stream(ClientPolicy policy) {
             call =
                     new GatewayCall(
                             this::start,
@@ -56,8 +70,7 @@ final class GatewayMemoryTest {
                             Runnable::run,
                             Runnable::run,
                             MESSAGE_BYTES_MAX,
-                            txnOperationsMax,
-                            isKeyspace,
+                            policy,
                             new BodyMemory(memory, loop::add, -1, MESSAGE_BYTES_MAX));
         }
 
@@ -98,18 +111,18 @@ final class GatewayMemoryTest {
     void unfinishedDocumentsAreLimitedButShortOnesPass() {
         List<Stream> streams = new ArrayList<>();
         for (int i = 0; i < 10; i++) {
-            streams.add(new Stream(128).send(UNFINISHED));
+            streams.add(new Stream().send(UNFINISHED));
         }
         assertThat(streams.getFirst().response.text()).isEmpty();
         assertThat(streams.getLast().response.text()).contains("memory budget exceeded");
-        assertThat(new Stream(128).send("{\"x\":").send("1}").served).hasSize(1);
+        assertThat(new Stream().send("{\"x\":").send("1}").served).hasSize(1);
         streams.forEach(stream -> stream.call.aborted());
         assertThat(charged()).isZero();
     }
 
     @Test
     void documentIsChargedUntilItOrItsCallEnds() {
-        Stream stream = new Stream(128).send("{}").send(UNFINISHED);
+        Stream stream = new Stream().send("{}").send(UNFINISHED);
         stream.served
                 .getFirst()
                 .sendMessage(EncodedResponse.of(WatchResponse.getDefaultInstance()));
@@ -130,7 +143,7 @@ final class GatewayMemoryTest {
 
     @Test
     void valuesOfEachDocumentAreLimited() {
-        Stream stream = new Stream(128).send(withValues(73_728)).send(withValues(73_728));
+        Stream stream = new Stream().send(withValues(73_728)).send(withValues(73_728));
         assertThat(stream.response.text()).isEmpty();
         assertThat(stream.send(withValues(73_729)).response.text())
                 .contains("\"code\":8", "document with more than 73728 values");
@@ -138,15 +151,15 @@ final class GatewayMemoryTest {
 
     @Test
     void mainStoreTakesAnyNumberOfValues() {
-        Stream stream = new Stream(128, /* isKeyspace= */ false);
+        Stream stream = new Stream(ClientPolicy.UNLIMITED);
         assertThat(stream.send(withValues(108_000)).served).hasSize(1);
     }
 
     @Test
     void unfinishedFramesOfAKeyspaceAreLimited() {
-        Stream first = new Stream(128);
-        Stream second = new Stream(128);
-        Stream main = new Stream(128, /* isKeyspace= */ false);
+        Stream first = new Stream();
+        Stream second = new Stream();
+        Stream main = new Stream(ClientPolicy.UNLIMITED);
         for (Stream stream : List.of(first, second, main)) {
             stream.call.buffered(256 << 10);
             stream.call.buffered(512 << 10);
@@ -158,10 +171,5 @@ final class GatewayMemoryTest {
         assertThat(charged()).isEqualTo(512 << 10);
         first.call.aborted();
         assertThat(charged()).isZero();
-    }
-
-    @Test
-    void longerTransactionsMayHaveMoreValues() {
-        assertThat(new Stream(Integer.MAX_VALUE).send(withValues(100_000)).served).hasSize(1);
     }
 }

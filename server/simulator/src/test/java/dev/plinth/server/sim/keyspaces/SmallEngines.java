@@ -1,6 +1,7 @@
 package dev.plinth.server.sim.keyspaces;
 
 import dev.plinth.keyspaces.memory.KeyspaceEngines;
+import dev.plinth.keyspaces.memory.OvercommitPool;
 import dev.plinth.keyspaces.memory.ReplicaEngines;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.server.boot.WholeMember;
@@ -104,7 +105,8 @@ final class SmallEngines implements ReplicaEngines {
                 limits.exactSnapshotCountMax(),
                 // With a single byte, each transaction with two changes spills.
                 process.world.options.seed() % 3 == 1 ? 1 : usual.spillBytes(),
-                usual.buildTurn());
+                usual.buildTurn(),
+                usual.sortBytes());
     }
 
     @Override
@@ -118,11 +120,12 @@ final class SmallEngines implements ReplicaEngines {
     }
 
     @Override
-    public void join(Engine engine, DataDir dir, RunningParts parts) {
-        real.join(engine, dir, parts);
+    public OvercommitPool.Account join(Engine engine, DataDir dir, RunningParts parts) {
+        OvercommitPool.Account overcommit = real.join(engine, dir, parts);
         process.world
                 .tenant(engine.membership().clusterId())
                 .slot(process.machine)
                 .filesOpened(engine, parts);
+        return overcommit;
     }
 }

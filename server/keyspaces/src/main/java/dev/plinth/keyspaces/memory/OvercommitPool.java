@@ -1,4 +1,4 @@
-package dev.plinth.server.memory;
+package dev.plinth.keyspaces.memory;
 
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Any thread. Nothing here blocks, and no callback runs with the lock held.
  */
-public final class Overdrafts {
+public final class OvercommitPool {
     /** A loan is due when others have waited for it at so many reviews, one each second. */
     static final int DUE_REVIEWS = 3;
 
@@ -34,7 +34,7 @@ public final class Overdrafts {
     private long lentBytes;
     private boolean isReviewPlanned;
 
-    public Overdrafts(long limitBytes, Executor inASecond) {
+    public OvercommitPool(long limitBytes, Executor inASecond) {
         this.limitBytes = limitBytes;
         this.inASecond = inASecond;
     }
@@ -61,7 +61,7 @@ public final class Overdrafts {
 
         /** Further calls do nothing. May run the waiters of other keyspaces. */
         public void repay() {
-            synchronized (Overdrafts.this) {
+            synchronized (OvercommitPool.this) {
                 if (loans.remove(this)) {
                     lentBytes -= bytes;
                 }
@@ -94,7 +94,7 @@ public final class Overdrafts {
          */
         public @Nullable Loan tryBorrow(long bytes, Runnable waiter) {
             Loan loan = null;
-            synchronized (Overdrafts.this) {
+            synchronized (OvercommitPool.this) {
                 if (isClosed) {
                     return null;
                 }
@@ -119,7 +119,7 @@ public final class Overdrafts {
 
         /** The waiter will not ask again. */
         public void forget(Runnable waiter) {
-            synchronized (Overdrafts.this) {
+            synchronized (OvercommitPool.this) {
                 if (!waiters.remove(waiter) || !waiters.isEmpty()) {
                     return;
                 }
@@ -137,7 +137,7 @@ public final class Overdrafts {
         /** What the keyspace still holds no longer counts, and it gets nothing more. */
         public void close() {
             List<Loan> own;
-            synchronized (Overdrafts.this) {
+            synchronized (OvercommitPool.this) {
                 isClosed = true;
                 leaveQueue();
                 own = loans.stream().filter(loan -> equals(loan.account)).toList();

@@ -1,4 +1,4 @@
-package dev.plinth.server.clients.call;
+package dev.plinth.keyspaces.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,12 +8,12 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchProgressRequest;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.keyspaces.memory.OvercommitPool;
 import dev.plinth.server.clients.api.ServiceSurroundings;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.clients.budget.TenantMemory;
-import dev.plinth.server.http2.TestClient;
-import dev.plinth.server.memory.Overdrafts;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.GrpcRequests;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
@@ -45,10 +45,11 @@ final class UnreadWatchStreamsTest {
 
     private final MemoryBudget memory = new MemoryBudget(BUDGET_BYTES);
     private final ArrayDeque<Runnable> pool = new ArrayDeque<>();
-    private final Overdrafts overdrafts = new Overdrafts(BUDGET_BYTES / 4, _ -> {});
+    private final OvercommitPool overcommit = new OvercommitPool(BUDGET_BYTES / 4, _ -> {});
     @TempDir private Path folder;
     private ServiceSurroundings around;
-    private TestClient client;
+    private PausedClient client;
+    private Call.Handler handler;
 
     /** What the streams were given to send. */
     private long sentBytes;
@@ -63,14 +64,14 @@ final class UnreadWatchStreamsTest {
     @BeforeEach
     void connect() {
         around = new ServiceSurroundings(folder, memory, pool::add);
-        ServedMethod watch = new ServedMethod(WatchGrpc.getWatchMethod(), around.newWatchHandler());
+        handler = around.newWatchHandler();
+        ServedMethod watch =
+                new ServedMethod(WatchGrpc.getWatchMethod(), call -> handler.start(call));
         MethodTable methods = new MethodTable(List.of(watch), _ -> new SentBytes(), 1 << 20);
         var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 1);
         client =
-                TestClient.greeted(
-                        TestClient.LENIENT,
+                new PausedClient(
                         new GrpcRequests(methods, Client.connected(address, null, false), null));
-        client.initialWindow(0);
     }
 
     @AfterEach
@@ -79,30 +80,18 @@ final class UnreadWatchStreamsTest {
         around.serveWatches(pool);
         around.close();
         assertThat(memory.chargedBytes(Use.WATCHES)).isZero();
-        assertThat(overdrafts.open(() -> {}).tryBorrow(BUDGET_BYTES, () -> {})).isNotNull();
+        assertThat(overcommit.open(() -> {}).tryBorrow(BUDGET_BYTES, () -> {})).isNotNull();
     }
 
     private void becomeKeyspace() {
-        MemberState state = around.context.state();
-        state.memory()
-                .limitTenant(
-                        new TenantMemory(
-                                state.auth(),
-                                state.alarms(),
-                                around.store.quotas(),
-                                memory.share()));
-        memory.share().limitOverdrafts(overdrafts.open(() -> {}));
+        Tenants.limit(around, overcommit.open(() -> {}));
+        handler = around.newWatchHandler();
     }
 
     private void watch(boolean previousPairs) {
         var create = WatchCreateRequest.newBuilder().setKey(KEY).setPrevKv(previousPairs);
-        var headers =
-                TestClient.fields(
-                        ":method", "POST",
-                        ":path", "/etcdserverpb.Watch/Watch",
-                        "content-type", "application/grpc");
         for (int i = 0; i < STREAMS; i++) {
-            client.headers(2 * i + 1, headers, false);
+            client.open(2 * i + 1, "/etcdserverpb.Watch/Watch");
             ask(i, WatchRequest.newBuilder().setCreateRequest(create).build(), 1);
         }
         settle();
@@ -114,13 +103,13 @@ final class UnreadWatchStreamsTest {
         for (int i = 0; i < times; i++) {
             all.put((byte) 0).putInt(bytes.length).put(bytes);
         }
-        client.data(2 * stream + 1, all.array(), false);
+        client.data(2 * stream + 1, all.array());
     }
 
     private void settle() {
         for (boolean isBusy = true; isBusy; ) {
             around.serveWatches(pool);
-            isBusy = !client.exchange().isEmpty() || !pool.isEmpty();
+            isBusy = client.exchange() || !pool.isEmpty();
             isBusy |= around.store.watchHub().doWork(0) > 0;
         }
     }
@@ -159,7 +148,7 @@ final class UnreadWatchStreamsTest {
         put(puts, valueBytes);
         assertBounded();
 
-        client.wideWindows();
+        client.resume();
         settle();
         put(1, valueBytes);
         for (int i = 0; i < STREAMS; i++) {
@@ -181,7 +170,7 @@ final class UnreadWatchStreamsTest {
         assertBounded();
         assertThat(memory.chargedBytes(Use.WATCHES)).isLessThan(2 * BUDGET_BYTES);
 
-        client.wideWindows();
+        client.resume();
         settle();
         for (int i = 0; i < STREAMS; i++) {
             assertThat(received(i)).hasSize(601);

@@ -1,4 +1,4 @@
-package dev.plinth.server.clients.call;
+package dev.plinth.keyspaces.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -6,11 +6,12 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.keyspaces.memory.OvercommitPool;
 import dev.plinth.server.clients.api.ServiceSurroundings;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.clients.budget.TenantMemory;
-import dev.plinth.server.memory.Overdrafts;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import java.io.IOException;
@@ -24,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Keyspaces whose budgets are smaller than one update of Kubernetes' largest object. */
-final class WatchOverdraftsTest {
+final class WatchOvercommitTest {
     private static final int BUDGET_BYTES = 1 << 20;
     private static final int LIMIT_BYTES = 10 << 20;
     private static final int VALUE_BYTES = 1_500_000;
@@ -33,7 +34,7 @@ final class WatchOverdraftsTest {
 
     private final ArrayDeque<Runnable> pool = new ArrayDeque<>();
     private final ArrayDeque<Runnable> timer = new ArrayDeque<>();
-    private final Overdrafts overdrafts = new Overdrafts(LIMIT_BYTES, timer::add);
+    private final OvercommitPool overcommit = new OvercommitPool(LIMIT_BYTES, timer::add);
     private final List<Tenant> tenants = new ArrayList<>();
     @TempDir private Path folder;
 
@@ -52,14 +53,7 @@ final class WatchOverdraftsTest {
             around =
                     new ServiceSurroundings(
                             Files.createTempDirectory(folder, "k"), memory, pool::add);
-            MemberState state = around.context.state();
-            state.memory()
-                    .limitTenant(
-                            new TenantMemory(
-                                    state.auth(),
-                                    state.alarms(),
-                                    around.store.quotas(),
-                                    memory.share()));
+            Tenants.limit(around, overcommit.open(this::disconnect));
             handler = around.newWatchHandler();
             update();
             update();
@@ -113,7 +107,6 @@ final class WatchOverdraftsTest {
 
     private Tenant add(boolean reads) throws IOException {
         Tenant tenant = new Tenant(reads);
-        tenant.memory.share().limitOverdrafts(overdrafts.open(tenant::disconnect));
         tenants.add(tenant);
         tenant.watch();
         settle();
@@ -143,7 +136,7 @@ final class WatchOverdraftsTest {
         tenants.forEach(each -> each.around.serveWatches(pool));
         tenants.forEach(each -> each.around.close());
         assertThat(chargedBytes()).isZero();
-        assertThat(overdrafts.open(() -> {}).tryBorrow(2 * LIMIT_BYTES, () -> {})).isNotNull();
+        assertThat(overcommit.open(() -> {}).tryBorrow(2 * LIMIT_BYTES, () -> {})).isNotNull();
     }
 
     @Test

@@ -1,4 +1,4 @@
-package dev.plinth.server.clients.call;
+package dev.plinth.keyspaces.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -6,14 +6,16 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.keyspaces.memory.OvercommitPool;
 import dev.plinth.mvcc.watch.SomeEvents;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.clients.api.ServiceSurroundings;
+import dev.plinth.server.clients.budget.ConnectionBacklog;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.clients.budget.TenantMemory;
-import dev.plinth.server.memory.MemoryShare;
-import dev.plinth.server.memory.Overdrafts;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.clients.policy.WatchLimiter;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import java.net.InetAddress;
@@ -55,14 +57,12 @@ final class StalledWatchesTest {
     }
 
     private void becomeKeyspace() {
-        MemberState state = around.context.state();
-        state.memory()
-                .limitTenant(
-                        new TenantMemory(
-                                state.auth(),
-                                state.alarms(),
-                                around.store.quotas(),
-                                new MemoryShare()));
+        becomeKeyspace(/* overcommitBytes= */ Long.MAX_VALUE);
+    }
+
+    private void becomeKeyspace(long overcommitBytes) {
+        Tenants.limit(around, new OvercommitPool(overcommitBytes, _ -> {}).open(() -> {}));
+        handler = around.newWatchHandler();
     }
 
     /** The stream stalls once it has got its only event. */
@@ -120,8 +120,7 @@ final class StalledWatchesTest {
 
     @Test
     void streamThatReadsPassesFrozenConnectionsThatHoldTheReserve() {
-        becomeKeyspace();
-        memory.share().limitOverdrafts(new Overdrafts(VALUE_BYTES, _ -> {}).open(() -> {}));
+        becomeKeyspace(VALUE_BYTES);
         while (memory.chargedBytes(Use.WATCHES) <= BUDGET_BYTES / 2) {
             var _ = watch(VALUE_BYTES);
         }
@@ -139,8 +138,7 @@ final class StalledWatchesTest {
 
     @Test
     void slowStreamsThatKeepReadingBorrowNothing() {
-        becomeKeyspace();
-        memory.share().limitOverdrafts(new Overdrafts(BUDGET_BYTES, _ -> {}).open(() -> {}));
+        becomeKeyspace(BUDGET_BYTES);
         flood();
         int usual = stalled().size();
         for (int i = 0; i < 3; i++) {
@@ -207,13 +205,17 @@ final class StalledWatchesTest {
 
     @Test
     void keyspacePaysForTheHeapOfManyShortEvents() {
+        becomeKeyspace();
         WatchEvents events = SomeEvents.deletions(10_000);
-        FakeCall call = watch(1000);
+        WatchLimiter limiter =
+                around.context
+                        .state()
+                        .policy()
+                        .newWatchLimiter(watch(1000), new ConnectionBacklog(), () -> {});
 
-        assertThat(new UnreadEvents(call, memory, true, () -> {}).chargeOf(events, true))
+        assertThat(limiter.chargeOf(events, true))
                 .isGreaterThanOrEqualTo(events.size() * events.get(0).heapBytes());
-        assertThat(new UnreadEvents(call, memory, false, () -> {}).chargeOf(events, true))
-                .isEqualTo(events.encodedBytes());
+        assertThat(WatchLimiter.UNLIMITED.chargeOf(events, true)).isEqualTo(events.encodedBytes());
     }
 
     @Test

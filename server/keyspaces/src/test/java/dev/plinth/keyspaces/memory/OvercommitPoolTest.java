@@ -1,4 +1,4 @@
-package dev.plinth.server.memory;
+package dev.plinth.keyspaces.memory;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -9,24 +9,24 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-final class OverdraftsTest {
+final class OvercommitPoolTest {
     private final ArrayDeque<Runnable> timer = new ArrayDeque<>();
-    private final Overdrafts overdrafts = new Overdrafts(10, timer::add);
+    private final OvercommitPool overcommit = new OvercommitPool(10, timer::add);
     private final List<String> told = new ArrayList<>();
     private final Tenant a = new Tenant("a");
     private final Tenant b = new Tenant("b");
     private final Tenant c = new Tenant("c");
 
     private final class Tenant {
-        final Overdrafts.Account account;
+        final OvercommitPool.Account account;
         final Runnable waiter;
 
         Tenant(String name) {
-            account = overdrafts.open(() -> told.add("cut " + name));
+            account = overcommit.open(() -> told.add("cut " + name));
             waiter = () -> told.add("call " + name);
         }
 
-        Overdrafts.@Nullable Loan ask(long bytes) {
+        OvercommitPool.@Nullable Loan ask(long bytes) {
             return account.tryBorrow(bytes, waiter);
         }
     }
@@ -39,7 +39,7 @@ final class OverdraftsTest {
 
     @Test
     void smallLoansDoNotPassALargeOne() {
-        Overdrafts.Loan first = requireNonNull(a.ask(1));
+        OvercommitPool.Loan first = requireNonNull(a.ask(1));
         assertThat(b.ask(100)).isNull();
         assertThat(a.ask(1)).isNull();
         first.repay();
@@ -54,7 +54,7 @@ final class OverdraftsTest {
         assertThat(a.ask(10)).isNotNull();
         assertThat(timer).isEmpty();
         assertThat(b.ask(1)).isNull();
-        pass(Overdrafts.DUE_REVIEWS - 1);
+        pass(OvercommitPool.DUE_REVIEWS - 1);
         assertThat(told).isEmpty();
         pass(1);
         assertThat(told).containsExactly("cut a");
@@ -70,7 +70,7 @@ final class OverdraftsTest {
         assertThat(b.ask(10)).isNull();
         assertThat(c.ask(10)).isNull();
         a.account.close();
-        pass(Overdrafts.CLAIM_REVIEWS);
+        pass(OvercommitPool.CLAIM_REVIEWS);
         assertThat(told).containsExactly("call b", "call c");
         assertThat(c.ask(10)).isNotNull();
     }

@@ -1,4 +1,4 @@
-package dev.plinth.server.clients.api;
+package dev.plinth.keyspaces.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -14,10 +14,10 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.server.clients.api.ServiceSurroundings;
+import dev.plinth.server.clients.api.Services;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.budget.TenantMemory;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.memory.MemoryShare;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
@@ -51,13 +51,8 @@ final class FullKeyspaceTest {
     @BeforeEach
     void fill() {
         around = new ServiceSurroundings(folder, new MemoryBudget(8 << 20), Runnable::run);
-        MemberState state = around.context.state();
-        MemoryShare share = new MemoryShare();
-        share.of(MemoryShare.Kind.CALLS).outOf(() -> LIMIT_BYTES);
-        state.memory()
-                .limitTenant(
-                        new TenantMemory(
-                                state.auth(), state.alarms(), around.store.quotas(), share));
+        Tenants.limit(around);
+        around.context.memory().share().of(MemoryShare.Kind.CALLS).outOf(() -> LIMIT_BYTES);
         methods =
                 new MethodTable(
                         new Services(around.context, false).methods(_ -> Meter.NONE),

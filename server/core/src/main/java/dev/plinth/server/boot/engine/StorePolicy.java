@@ -1,0 +1,50 @@
+package dev.plinth.server.boot.engine;
+
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.context.ServiceLimits;
+import dev.plinth.server.clients.policy.ClientPolicy;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.auth.JwtTokens;
+import dev.plinth.server.state.auth.Passwords;
+import java.security.SecureRandom;
+import java.util.concurrent.Executor;
+
+/**
+ * How the stores of a process differ when they are assembled. The core is given a policy, and never
+ * asks what kind of store it serves. The defaults are those of the main store.
+ */
+public interface StorePolicy {
+    StorePolicy MAIN = new StorePolicy() {};
+
+    /** Whether the raft loop of a sole voter may block, and so do the work of the other loops. */
+    default boolean mayBlockRaftLoop() {
+        return true;
+    }
+
+    /** Whether each member publishes its name before it serves its first client. */
+    default boolean publishesNames() {
+        return true;
+    }
+
+    /** Creates what hashes and checks passwords. */
+    default Passwords newPasswords(long cost, SecureRandom random, Executor threads) {
+        return new Passwords(cost, random, threads);
+    }
+
+    /** Returns the tokens that are valid in this store, from those that the flag's key signs. */
+    default JwtTokens scope(JwtTokens tokens) {
+        return tokens;
+    }
+
+    /** Returns the log for warnings about the flags of the process. */
+    default Log flagWarnings(Log log) {
+        return log;
+    }
+
+    /** Creates the limits for the store's clients. This is called once. */
+    default ClientPolicy newClientPolicy(
+            Engine engine, AuthStore auth, MemoryBudget memory, ServiceLimits limits) {
+        return ClientPolicy.UNLIMITED;
+    }
+}

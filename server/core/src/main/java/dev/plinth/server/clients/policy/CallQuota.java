@@ -1,0 +1,35 @@
+package dev.plinth.server.clients.policy;
+
+import dev.plinth.server.clients.budget.SpareRoom;
+import dev.plinth.server.state.result.RefusedException;
+
+/**
+ * Limits the memory that the open calls of a store hold. The defaults limit nothing. Any thread.
+ */
+public interface CallQuota {
+    CallQuota UNLIMITED = new CallQuota() {};
+
+    /** Whether there is a limit. Without one, there is no need to charge calls. */
+    default boolean isBounded() {
+        return false;
+    }
+
+    /**
+     * Charges what a call holds until its end.
+     *
+     * @param isVital whether it keeps leases alive
+     */
+    default void charge(long bytes, boolean isVital) throws RefusedException {}
+
+    default void release(long bytes) {}
+
+    /** Whether {@link #charge} would refuse a call of this size that keeps no lease alive. */
+    default boolean isFull(long bytes) {
+        return false;
+    }
+
+    /** For the health checks and compactions that {@link #charge} refuses. */
+    default SpareRoom spareRoom() {
+        return new SpareRoom(() -> 0);
+    }
+}

@@ -1,0 +1,86 @@
+package dev.plinth.server.clients.policy;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.server.clients.budget.ConnectionBacklog;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.state.result.RefusedException;
+
+/**
+ * The limits that one store sets for its clients. The services ask here, and never what kind of
+ * store they serve.
+ *
+ * <p>A policy refuses calls before they are proposed. It never decides about an entry of the log,
+ * because members may have different limits. Any thread.
+ */
+public interface ClientPolicy {
+    /** Adds no limit. The main store's root is the operator, and may fill the heap as in etcd. */
+    ClientPolicy UNLIMITED = new ClientPolicy() {};
+
+    /** Refuses a valid transaction that could take too long to apply. */
+    default void checkTxn(TxnRequest txn) throws RefusedException {}
+
+    /** Refuses a request with a put if {@link #arePutsRefused}. */
+    default void checkPut() throws RefusedException {}
+
+    default boolean arePutsRefused() {
+        return false;
+    }
+
+    /** Refuses a login if {@link #areTokensFull}. */
+    default void checkLogin() throws RefusedException {}
+
+    default boolean areTokensFull() {
+        return false;
+    }
+
+    /**
+     * Reserves the memory that a change of users, roles or alarms adds. Other requests always pass.
+     *
+     * @return to be run once, when the request is applied or has failed
+     */
+    default Runnable reserveSetting(MessageLite request) throws RefusedException {
+        return () -> {};
+    }
+
+    /** Whether {@link #reserveSetting} would refuse even one more user. */
+    default boolean areSettingsFull() {
+        return false;
+    }
+
+    /** How many values a JSON document may have. */
+    default long jsonValuesMax() {
+        return Long.MAX_VALUE;
+    }
+
+    /**
+     * Whether the budget also pays for the buffers of snapshots, reports, the frames of web sockets
+     * and JSON streams. The main store's backup must not depend on the memory that clients leave.
+     */
+    default boolean chargesBuffers() {
+        return false;
+    }
+
+    default CallQuota calls() {
+        return CallQuota.UNLIMITED;
+    }
+
+    /**
+     * Creates the rules for the memory of writes that return or copy stored pairs.
+     *
+     * @param pairBytes the size of the largest pair
+     */
+    default ResponseCharging newResponseCharging(MemoryBudget memory, int pairBytes) {
+        return new OptimisticCharging(memory, pairBytes);
+    }
+
+    /**
+     * Creates the limiter of a watch stream.
+     *
+     * @param retry runs when {@link WatchLimiter#tryReserve} may succeed again; must not take long
+     */
+    default WatchLimiter newWatchLimiter(Call call, ConnectionBacklog connection, Runnable retry) {
+        return WatchLimiter.UNLIMITED;
+    }
+}

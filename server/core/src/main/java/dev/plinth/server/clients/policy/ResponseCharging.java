@@ -1,0 +1,76 @@
+package dev.plinth.server.clients.policy;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.List;
+
+/**
+ * How much memory a write reserves for the stored pairs that it returns or copies. Their size is
+ * estimated before the write is proposed, and other writes may change it until it is applied.
+ *
+ * <p>A <i>kept value</i> is that of a put with {@code ignore_value}. Any thread.
+ */
+public interface ResponseCharging {
+    /** A kept value is copied into the write buffer, and then into pages or events. */
+    int KEPT_COPIES = 2;
+
+    /** The memory of one call for its response. */
+    interface Memory {
+        /**
+         * Returns false if the call waits for the memory, or was refused.
+         *
+         * @param retry runs after a wait
+         */
+        boolean reserve(long bytes, Runnable retry);
+
+        /** Never waits. */
+        boolean tryReserve(long bytes);
+
+        /** The same, beyond the budget if necessary. */
+        boolean tryOverdraw(long bytes);
+    }
+
+    /** How many writes that return one pair may go without an estimate at a time. */
+    int unestimatedWritesMax();
+
+    /** Whether the member must have applied all committed entries before it estimates a write. */
+    boolean mustCatchUp(MessageLite write);
+
+    /** How much of each kept value the estimate leaves out, because {@link #keptBytes} has it. */
+    int prepaidBytes();
+
+    /** What a write reserves for its kept values, besides the estimate. */
+    long keptBytes(MessageLite write);
+
+    /** Reserves both amounts, like {@link Memory#reserve}. */
+    boolean reserve(Memory call, long estimatedBytes, long keptBytes, Runnable retry)
+            throws RefusedException;
+
+    /**
+     * Whether a write that is being applied may build its response. It is applied in any case.
+     *
+     * @param bytes the real size of the response, and the {@link #keptBytes}
+     */
+    boolean mayReturn(Memory call, long bytes);
+
+    /** The most values that a write can keep. */
+    static int keptValues(MessageLite write) {
+        return switch (write) {
+            case PutRequest put -> put.getIgnoreValue() ? 1 : 0;
+            case TxnRequest txn ->
+                    Math.max(keptValues(txn.getSuccessList()), keptValues(txn.getFailureList()));
+            default -> 0;
+        };
+    }
+
+    private static int keptValues(List<RequestOp> branch) {
+        int count = 0;
+        for (RequestOp op : branch) {
+            count += keptValues(op.hasRequestTxn() ? op.getRequestTxn() : op.getRequestPut());
+        }
+        return count;
+    }
+}

@@ -1,0 +1,64 @@
+package dev.plinth.keyspaces.policy;
+
+import dev.plinth.server.clients.budget.SpareRoom;
+import dev.plinth.server.clients.policy.CallQuota;
+import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Limits the open calls of a keyspace. The limit of streams holds for each connection, so a few
+ * connections could fill the heap. Any thread.
+ */
+final class TenantCallQuota implements CallQuota {
+    /** Such a part of the quota is kept for renewals of leases. */
+    private static final int VITAL_PARTS = 8;
+
+    private final AtomicLong usedBytes = new AtomicLong();
+    private final Allowance quota;
+    private final SpareRoom spare;
+
+    TenantCallQuota(Allowance quota) {
+        this.quota = quota.watch(usedBytes::get);
+        this.spare = new SpareRoom(() -> quota.limitBytes() / VITAL_PARTS);
+    }
+
+    @Override
+    public boolean isBounded() {
+        return true;
+    }
+
+    /** It comes on top of the quota, because streams of renewals may fill that for good. */
+    @Override
+    public SpareRoom spareRoom() {
+        return spare;
+    }
+
+    @Override
+    public boolean isFull(long bytes) {
+        return usedBytes.get() + bytes > bytesMax(/* isVital= */ false);
+    }
+
+    private long bytesMax(boolean isVital) {
+        long all = quota.limitBytes();
+        return isVital ? all : all - all / VITAL_PARTS;
+    }
+
+    @Override
+    public void charge(long bytes, boolean isVital) throws RefusedException {
+        long limit = bytesMax(isVital);
+        long used = usedBytes.getAndAdd(bytes);
+        if (used + bytes > limit) {
+            release(bytes);
+            quota.fellShort();
+            throw TenantPolicy.refusal("open calls", used, limit, "close some streams");
+        }
+        quota.refresh();
+    }
+
+    @Override
+    public void release(long bytes) {
+        usedBytes.addAndGet(-bytes);
+        quota.refresh();
+    }
+}

@@ -1,0 +1,228 @@
+package dev.plinth.keyspaces.policy;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.keyspaces.memory.OvercommitPool;
+import dev.plinth.mvcc.quota.NamespaceQuotas;
+import dev.plinth.server.clients.budget.ConnectionBacklog;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.context.ServiceLimits;
+import dev.plinth.server.clients.policy.CallQuota;
+import dev.plinth.server.clients.policy.ClientPolicy;
+import dev.plinth.server.clients.policy.ResponseCharging;
+import dev.plinth.server.clients.policy.WatchLimiter;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.state.apply.AlarmStore;
+import dev.plinth.server.state.apply.TxnRanges;
+import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** The limits for the clients of a keyspace. Any thread. */
+public final class TenantPolicy implements ClientPolicy {
+    /** See {@link #checkTxn}. */
+    private static final int TXN_RANGES = 1024;
+
+    /** So many JSON values may be in any document, as for nested transactions. */
+    private static final long VALUES_BASE = 1 << 16;
+
+    /** A compare and two operations have about 40 values if they spell out every field. */
+    private static final long VALUES_PER_OPERATION = 64;
+
+    /** Settings are never given back by themselves, so a few keyspaces must not get them all. */
+    private static final int SETTINGS_PARTS = 8;
+
+    /** More than it takes, because each write and each status goes through all alarms. */
+    private static final long ALARM_BYTES = 1 << 10;
+
+    /** With so few quotas of prefixes, a keyspace takes puts whatever else is full. */
+    private static final long QUOTA_BYTES_FREE = 64 << 10;
+
+    private final AuthStore auth;
+    private final NamespaceQuotas quotas;
+    private final Allowance settings;
+    private final Allowance tokens;
+    private final TenantCallQuota calls;
+    private final MemoryBudget memory;
+    private final int txnOperationsMax;
+    private final OvercommitPool.Account overcommit;
+    private final AtomicLong reservedBytes = new AtomicLong();
+
+    /** The changes that have a reservation. Guarded by this. */
+    private int underWay;
+
+    public TenantPolicy(
+            AuthStore auth,
+            AlarmStore alarms,
+            NamespaceQuotas quotas,
+            MemoryBudget memory,
+            ServiceLimits limits,
+            OvercommitPool.Account overcommit) {
+        this.auth = auth;
+        this.quotas = quotas;
+        this.memory = memory;
+        this.txnOperationsMax = limits.txnOperationsMax();
+        this.overcommit = overcommit;
+        MemoryShare share = memory.share();
+        AtomicLong reserved = reservedBytes;
+        settings =
+                share.of(Kind.SETTINGS)
+                        .watch(() ->
+                                reserved.get()
+                                        + auth.heapBytes()
+                                        + ALARM_BYTES * alarms.active().size()
+                                        + quotas.heapBytes());
+        tokens = share.of(Kind.TOKENS).watch(auth.tokens()::heapBytes);
+        calls = new TenantCallQuota(share.of(Kind.CALLS));
+    }
+
+    /** Where the keyspace borrows for watch messages that exceed its budget. */
+    public OvercommitPool.Account overcommit() {
+        return overcommit;
+    }
+
+    /**
+     * Limits the compares and operations over ranges of keys. Each may visit all keys, nesting
+     * allows 100,000 of them, and no member can stop applying an entry. A transaction without
+     * nesting always passes.
+     */
+    @Override
+    public void checkTxn(TxnRequest txn) throws RefusedException {
+        // The compares and the two branches.
+        long allowed = Math.max(TXN_RANGES, 3L * txnOperationsMax);
+        int ranges = TxnRanges.count(txn);
+        if (ranges > allowed) {
+            throw RefusedException.of(
+                    EtcdError.TOO_MANY_OPERATIONS,
+                    EtcdError.TOO_MANY_OPERATIONS.status().getDescription()
+                            + ": it has "
+                            + ranges
+                            + " compares and operations with a range_end, including nested ones,"
+                            + " and a keyspace allows "
+                            + allowed);
+        }
+    }
+
+    @Override
+    public long jsonValuesMax() {
+        return VALUES_BASE + VALUES_PER_OPERATION * txnOperationsMax;
+    }
+
+    @Override
+    public boolean chargesBuffers() {
+        return true;
+    }
+
+    @Override
+    public CallQuota calls() {
+        return calls;
+    }
+
+    @Override
+    public ResponseCharging newResponseCharging(MemoryBudget budget, int pairBytes) {
+        return new PessimisticCharging(budget, pairBytes);
+    }
+
+    @Override
+    public WatchLimiter newWatchLimiter(Call call, ConnectionBacklog connection, Runnable retry) {
+        return memory.isBounded()
+                ? new TenantWatchLimiter(call, connection, memory, overcommit, retry)
+                : WatchLimiter.UNLIMITED;
+    }
+
+    @Override
+    public synchronized Runnable reserveSetting(MessageLite request) throws RefusedException {
+        long bytes =
+                request instanceof AlarmRequest alarm
+                                && alarm.getAction() == AlarmRequest.AlarmAction.ACTIVATE
+                        ? ALARM_BYTES
+                        : auth.growthBytes(request, underWay);
+        if (bytes == 0) {
+            return () -> {};
+        }
+        if (lacksSettings(bytes)) {
+            throw settingsRefusal();
+        }
+        reservedBytes.addAndGet(bytes);
+        underWay++;
+        settings.refresh();
+        return () -> release(bytes);
+    }
+
+    private synchronized void release(long bytes) {
+        reservedBytes.addAndGet(-bytes);
+        underWay--;
+    }
+
+    private RefusedException settingsRefusal() {
+        return refusal(
+                "users, roles, alarms and prefix quotas",
+                settings.usedBytes(),
+                settingBytesMax(),
+                "delete some of them");
+    }
+
+    private boolean lacksSettings(long moreBytes) {
+        return settings.usedBytes() + moreBytes > settingBytesMax();
+    }
+
+    private long settingBytesMax() {
+        return Math.min(settings.limitBytes(), settings.totalBytes() / SETTINGS_PARTS);
+    }
+
+    /** An alarm is about the size of a user. */
+    @Override
+    public boolean areSettingsFull() {
+        return lacksSettings(ALARM_BYTES);
+    }
+
+    /** Any put may define a quota of a prefix. Most are not decoded, so their keys are unknown. */
+    @Override
+    public void checkPut() throws RefusedException {
+        if (arePutsRefused()) {
+            throw settingsRefusal();
+        }
+    }
+
+    @Override
+    public boolean arePutsRefused() {
+        return quotas.heapBytes() > QUOTA_BYTES_FREE && lacksSettings(0);
+    }
+
+    @Override
+    public void checkLogin() throws RefusedException {
+        if (areTokensFull()) {
+            tokens.fellShort();
+            throw refusal(
+                    "tokens",
+                    tokens.usedBytes(),
+                    tokens.limitBytes(),
+                    "reuse them, and let the others expire");
+        }
+    }
+
+    @Override
+    public boolean areTokensFull() {
+        tokens.refresh();
+        return tokens.usedBytes() >= tokens.limitBytes();
+    }
+
+    static RefusedException refusal(String what, long used, long limit, String remedy) {
+        return RefusedException.of(
+                EtcdError.MEMORY_BUDGET_EXCEEDED,
+                "memory budget exceeded: the "
+                        + what
+                        + " of this keyspace take "
+                        + used
+                        + " of "
+                        + limit
+                        + " bytes; "
+                        + remedy
+                        + ", or give the member a larger heap");
+    }
+}

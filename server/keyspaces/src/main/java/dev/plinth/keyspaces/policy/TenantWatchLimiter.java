@@ -1,0 +1,216 @@
+package dev.plinth.keyspaces.policy;
+
+import dev.plinth.keyspaces.memory.OvercommitPool;
+import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.server.clients.budget.ConnectionBacklog;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.clients.policy.WatchLimiter;
+import dev.plinth.server.rpc.Call;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Limits the long messages of a keyspace's watch stream, since many unread streams could fill the
+ * shared heap. Such a message stays charged until the client has read it. Beyond the quarter for
+ * backlog, it is only accepted while the budget has a reserve and its connection holds little. So a
+ * frozen client leaves the reserve to others. Beyond the whole budget, it also needs a loan from
+ * the process's {@link OvercommitPool}. A loan also replaces a reserve that many frozen connections
+ * hold, so that the streams that read do not wait for ever.
+ *
+ * <p>Short messages also stay charged once the call's queue holds more than a trifle, but they only
+ * wait when the whole budget is full. Thread-safe; tiny messages that are read cost nothing.
+ */
+final class TenantWatchLimiter implements WatchLimiter {
+    /** Up to this size, a stream that can send gets events whatever the others hold. */
+    private static final int TINY_BYTES_MAX = 1 << 10;
+
+    /** Up to this size, events need no reserve, and do not count for their connection. */
+    private static final int SHORT_BYTES_MAX = 16 << 10;
+
+    /** While the budget has room, so much may be sent ahead, so that messages share a write. */
+    private static final int AHEAD_BYTES_MAX = 32 << 10;
+
+    /** The objects of a response that waits to be sent, without its bytes. */
+    private static final int RESPONSE_BYTES = 256;
+
+    /** So many of those may wait on a stream although the budget is full. */
+    private static final int TIGHT_RESPONSES_MAX = 4;
+
+    private static final int CONNECTION_BUDGET_PARTS = 8;
+
+    private final MemoryBudget memory;
+    private final OvercommitPool.Account overcommit;
+    private final boolean hasShortQueue;
+    private final ConnectionBacklog connection;
+    private final Runnable retry;
+
+    /** What is charged for messages that are sent, but not read. */
+    private final AtomicLong stalledBytes = new AtomicLong();
+
+    /** How much of that counts for the connection. */
+    private final AtomicLong stalledLongBytes = new AtomicLong();
+
+    /** The loan for the first of them, if it has one. */
+    private final AtomicReference<@Nullable Grant> stalledLoan = new AtomicReference<>();
+
+    private volatile boolean isClosed;
+
+    TenantWatchLimiter(
+            Call call,
+            ConnectionBacklog connection,
+            MemoryBudget memory,
+            OvercommitPool.Account overcommit,
+            Runnable retry) {
+        this.connection = connection;
+        this.memory = memory;
+        this.overcommit = overcommit;
+        this.hasShortQueue = call.keepQueueShort();
+        this.retry = retry;
+    }
+
+    private static boolean isLong(long bytes) {
+        return bytes > SHORT_BYTES_MAX;
+    }
+
+    /** Long events pay for their heap, or what sending may add. */
+    @Override
+    public long chargeOf(WatchEvents events, boolean previousPairs) {
+        long bytes = events.encodedBytes();
+        if (!isLong(bytes)) {
+            return bytes;
+        }
+        long sentBytes = previousPairs ? (1 + PREVIOUS_RATIO_MAX) * bytes : bytes;
+        return Math.max(events.heapBytes(), sentBytes);
+    }
+
+    @Override
+    public @Nullable Grant tryReserve(long bytes, boolean previousPairs) {
+        if (bytes <= TINY_BYTES_MAX) {
+            return Grant.FREE;
+        }
+        if (!isLong(bytes)) {
+            return fitOrBorrow(previousPairs ? bytes + tightAddedBytes(bytes) : bytes);
+        }
+        if (!connection.isWithin(memory.largestBytes() / CONNECTION_BUDGET_PARTS, retry)) {
+            return null;
+        }
+        if (memory.hasBacklogReserve(retry)) {
+            return fitOrBorrow(bytes);
+        }
+        return memory.isReserveStuck() ? borrow(bytes) : null;
+    }
+
+    private @Nullable Grant fitOrBorrow(long bytes) {
+        return memory.fitsBacklog(bytes) ? Grant.FREE : borrow(bytes);
+    }
+
+    private @Nullable Grant borrow(long bytes) {
+        OvercommitPool.Loan loan = overcommit.tryBorrow(bytes, retry);
+        return loan == null ? null : loan::repay;
+    }
+
+    /** Short events need no reserve, so they must stay short while the budget is full. */
+    @Override
+    public int addedBytesMax(WatchEvents events, int usualBytes) {
+        long bytes = events.encodedBytes();
+        return !isLong(bytes) && !memory.fitsBacklog(usualBytes)
+                ? tightAddedBytes(bytes)
+                : usualBytes;
+    }
+
+    private static int tightAddedBytes(long bytes) {
+        long added = PREVIOUS_RATIO_MAX * Math.max(bytes, TINY_BYTES_MAX);
+        return (int) Math.min(added, SHORT_BYTES_MAX - bytes);
+    }
+
+    @Override
+    public void responseQueued(int size) {
+        memory.chargeBacklog(Use.WATCHES, RESPONSE_BYTES + (long) size);
+    }
+
+    @Override
+    public void responseDequeued(int size) {
+        memory.releaseBacklog(Use.WATCHES, RESPONSE_BYTES + (long) size);
+    }
+
+    @Override
+    public boolean fitsResponse(int waiting) {
+        return waiting < TIGHT_RESPONSES_MAX || memory.fitsBacklog(RESPONSE_BYTES);
+    }
+
+    @Override
+    public void queued(long bytes) {
+        if (isLong(bytes)) {
+            connection.add(bytes);
+        }
+    }
+
+    /** A stalled message keeps its loan. */
+    @Override
+    public void dequeued(long bytes, Grant grant) {
+        if (isLong(bytes)) {
+            connection.remove(bytes);
+        }
+        if (!grant.equals(Grant.FREE)) {
+            replaceLoan(grant);
+            if (!isStalled()) {
+                replaceLoan(null);
+            }
+        }
+    }
+
+    private void replaceLoan(@Nullable Grant next) {
+        Grant before = stalledLoan.getAndSet(next);
+        if (before != null) {
+            before.release();
+        }
+    }
+
+    @Override
+    public void sent(Call call, long bytes) {
+        if (call.isReady()) {
+            return;
+        }
+        memory.chargeBacklog(Use.WATCHES, bytes);
+        if (isLong(bytes)) {
+            connection.add(bytes);
+            stalledLongBytes.addAndGet(bytes);
+        }
+        stalledBytes.addAndGet(bytes);
+        if (isClosed) {
+            wasRead();
+        }
+    }
+
+    @Override
+    public boolean isStalled() {
+        return stalledBytes.get() > 0;
+    }
+
+    @Override
+    public boolean maySendAhead() {
+        long bytes = stalledBytes.get();
+        return hasShortQueue
+                && bytes > 0
+                && bytes < AHEAD_BYTES_MAX
+                && memory.fitsBacklog(AHEAD_BYTES_MAX);
+    }
+
+    @Override
+    public void wasRead() {
+        memory.releaseBacklog(Use.WATCHES, stalledBytes.getAndSet(0));
+        connection.remove(stalledLongBytes.getAndSet(0));
+        replaceLoan(null);
+    }
+
+    @Override
+    public void close() {
+        isClosed = true;
+        connection.forget(retry);
+        memory.forgetBacklogWaiter(retry);
+        overcommit.forget(retry);
+        wasRead();
+    }
+}
