@@ -200,7 +200,7 @@ final class ProcessAssembly {
                 consensus.member(),
                 transport,
                 core.received(),
-                member.ownLeases(),
+                member.localLeases(),
                 new PromotionEndpoint(
                         consensus.member(),
                         member.members(),

@@ -164,7 +164,7 @@ final class ScratchMember {
                         transport,
                         core.received(),
                         new MemberEndpoints(local, host.clock()),
-                        new LeaseEndpoint(local, member.ownLeases()),
+                        new LeaseEndpoint(local, member.localLeases()),
                         new PromotionEndpoint(local, member.members(), _ -> {}),
                         member.hashEndpoint());
         int port = config.listeners().peer().getFirst().port();

@@ -216,7 +216,7 @@ final class RunningReplica implements Replica {
 
     /** Only the leader promotes a replica, so nobody may ask it to. */
     private void servePeers() {
-        LeaseEndpoint leases = new LeaseEndpoint(opened.consensus().member(), member.ownLeases());
+        LeaseEndpoint leases = new LeaseEndpoint(opened.consensus().member(), member.localLeases());
         network.serve(PeerRoute.LEASES, leases);
         network.serve(PeerRoute.LEASES_INTERNAL, leases);
         network.serve(PeerRoute.HASH, member.hashEndpoint());
