@@ -14,10 +14,12 @@ import java.lang.classfile.Opcode;
 import java.lang.classfile.TypeKind;
 import java.lang.classfile.instruction.FieldInstruction;
 import java.lang.classfile.instruction.InvokeInstruction;
+import java.lang.classfile.instruction.ReturnInstruction;
 import java.lang.constant.ClassDesc;
 import java.lang.constant.ConstantDescs;
 import java.lang.constant.MethodTypeDesc;
 import java.util.List;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 
 /**
@@ -127,6 +129,17 @@ public enum PlantedBug {
                     "dev.plinth.server.replication.leadership.StalledDiskHandover",
                     "tick",
                     atStart(CodeBuilder::return_))),
+
+    /** A leader that stops takes the cold voters for the warm ones. */
+    COLD_SUCCESSOR_CHOSEN(
+            in(
+                    "dev.plinth.server.replication.leadership.Successors",
+                    "preferWarm",
+                    withPredicateNegated(5))),
+
+    /** After the end of the leader's process, a warm voter lets the cold ones go first. */
+    COLD_VOTER_CAMPAIGNS_FIRST(
+            in("dev.plinth.server.replication.consensus.Rest", "isCold", returningOpposite())),
 
     /** A leader does not wait for a lease that a follower has just granted. */
     LEASE_OF_FOLLOWER_UNKNOWN(
@@ -308,6 +321,11 @@ public enum PlantedBug {
         return changes;
     }
 
+    /** The search begins here. See {@link SimulationOptions#hasColdMembers}. */
+    long firstSeed() {
+        return this == COLD_SUCCESSOR_CHOSEN || this == COLD_VOTER_CAMPAIGNS_FIRST ? 401 : 1;
+    }
+
     /** Whether the bug only delays calls, so that it takes a {@link TwinSimulation} to find it. */
     boolean needsTwin() {
         return switch (this) {
@@ -474,6 +492,23 @@ public enum PlantedBug {
                         .lload(1)
                         .lcmp()
                         .ifThen(Opcode.IFEQ, CodeBuilder::return_));
+    }
+
+    private static CodeTransform withPredicateNegated(int slot) {
+        ClassDesc type = ClassDesc.of(LongPredicate.class.getName());
+        return atStart(code ->
+                code.aload(slot)
+                        .invokeinterface(type, "negate", MethodTypeDesc.of(type))
+                        .astore(slot));
+    }
+
+    private static CodeTransform returningOpposite() {
+        return (code, element) -> {
+            if (element instanceof ReturnInstruction) {
+                code.iconst_1().ixor();
+            }
+            code.with(element);
+        };
     }
 
     private static CodeTransform returningTrue() {

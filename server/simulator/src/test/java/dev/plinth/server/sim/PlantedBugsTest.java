@@ -57,7 +57,7 @@ class PlantedBugsTest {
     void isCaught(PlantedBug bug) throws ReflectiveOperationException {
         Class<?> simulator =
                 bug.needsTwin() ? TwinSimulation.class : ServerSimulationCampaign.class;
-        String violation = firstViolation(new MutantLoader(bug), simulator, SEEDS);
+        String violation = firstViolation(new MutantLoader(bug), simulator, bug.firstSeed(), SEEDS);
         System.out.println(bug + ": " + violation);
         assertThat(violation).startsWith("seed ");
     }
@@ -66,15 +66,16 @@ class PlantedBugsTest {
     @EnabledIfSystemProperty(named = "plinth.server.sim.bugs", matches = ".*")
     void copyWithoutBugIsClean() throws ReflectiveOperationException {
         MutantLoader loader = new MutantLoader(List.of());
-        assertThat(firstViolation(loader, ServerSimulationCampaign.class, 1)).isEmpty();
-        assertThat(firstViolation(loader, TwinSimulation.class, 1)).isEmpty();
+        assertThat(firstViolation(loader, ServerSimulationCampaign.class, 1, 1)).isEmpty();
+        assertThat(firstViolation(loader, TwinSimulation.class, 1, 1)).isEmpty();
     }
 
-    private static String firstViolation(ClassLoader loader, Class<?> simulator, int seeds)
+    private static String firstViolation(
+            ClassLoader loader, Class<?> simulator, long first, int seeds)
             throws ReflectiveOperationException {
         Class<?> campaign = loader.loadClass(simulator.getName());
         assertThat(campaign.getClassLoader()).isSameAs(loader);
         Method search = campaign.getMethod("firstViolation", long.class, int.class);
-        return (String) search.invoke(null, 1L, seeds);
+        return (String) search.invoke(null, first, seeds);
     }
 }
