@@ -14,7 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the followers do when the transport reports that the leader's process has ended. */
-final class EndedLeaderTest {
+final class FastFailoverTest {
     /** Less than an election timeout, which is 10 ticks. */
     private static final long SOON_NANOS = 6 * OneMember.TICK_NANOS;
 
