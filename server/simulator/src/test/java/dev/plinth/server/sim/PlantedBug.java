@@ -133,13 +133,16 @@ public enum PlantedBug {
     /** A leader that stops takes the cold voters for the warm ones. */
     COLD_SUCCESSOR_CHOSEN(
             in(
-                    "dev.plinth.server.replication.leadership.Successors",
+                    "dev.plinth.server.replication.leadership.SuccessorRanking",
                     "preferWarm",
                     withPredicateNegated(5))),
 
     /** After the end of the leader's process, a warm voter lets the cold ones go first. */
     COLD_VOTER_CAMPAIGNS_FIRST(
-            in("dev.plinth.server.replication.consensus.Rest", "isCold", returningOpposite())),
+            in(
+                    "dev.plinth.server.replication.consensus.Quiescence",
+                    "isCold",
+                    returningOpposite())),
 
     /** A leader does not wait for a lease that a follower has just granted. */
     LEASE_OF_FOLLOWER_UNKNOWN(
