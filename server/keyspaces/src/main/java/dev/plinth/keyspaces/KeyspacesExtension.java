@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces;
 
-import dev.plinth.keyspaces.keeper.MemberCatalog;
+import dev.plinth.keyspaces.controller.MemberCatalog;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;

@@ -2,16 +2,16 @@ package dev.plinth.keyspaces;
 
 import dev.plinth.keyspaces.admin.KeyspaceAdmin;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
-import dev.plinth.keyspaces.admin.MemberDoors;
-import dev.plinth.keyspaces.entrance.Entrance;
-import dev.plinth.keyspaces.keeper.KeptKeyspaces;
-import dev.plinth.keyspaces.keeper.MemberCatalog;
+import dev.plinth.keyspaces.admin.MemberListeners;
+import dev.plinth.keyspaces.controller.ControllerState;
+import dev.plinth.keyspaces.controller.MemberCatalog;
 import dev.plinth.keyspaces.links.sockets.KeyspacePaths;
-import dev.plinth.keyspaces.members.MembersPort;
+import dev.plinth.keyspaces.membership.MembershipEndpoint;
+import dev.plinth.keyspaces.replica.IncrementalDeleter;
+import dev.plinth.keyspaces.replica.IncrementalDeletionDisk;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.keyspaces.replica.Replicas;
-import dev.plinth.keyspaces.replica.Trash;
-import dev.plinth.keyspaces.replica.TrashingDisk;
+import dev.plinth.keyspaces.routing.ClientFrontend;
 import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
@@ -34,12 +34,12 @@ final class MemberKeyspaces implements AutoCloseable {
     private final ClientPorts clients;
     private final MemberCatalog catalog;
     private final KeyspacePaths paths = new KeyspacePaths();
-    private final MembersPort members;
+    private final MembershipEndpoint members;
     private final DirectoryFence fence;
     private final AtomicBoolean isStartDue = new AtomicBoolean();
 
     /** Guarded by the catalog, because an event loop must not wait for a start or a stop. */
-    private @Nullable KeptKeyspaces view;
+    private @Nullable ControllerState view;
 
     private volatile @Nullable RunningKeyspaces running;
 
@@ -50,7 +50,7 @@ final class MemberKeyspaces implements AutoCloseable {
         this.member = member;
         this.clients = clients;
         this.catalog = catalog;
-        this.members = MembersPort.attach(member);
+        this.members = MembershipEndpoint.attach(member);
         Surroundings around = member.opened().around();
         this.fence =
                 new DirectoryFence(
@@ -71,7 +71,7 @@ final class MemberKeyspaces implements AutoCloseable {
         member.transport().refuseOlderMembersWhile(catalog::refusesOlderMembers);
         keyspaces.fence.follow();
         keyspaces.serve();
-        if (catalog.needsKeeper() || hasFiles(member.opened().around())) {
+        if (catalog.needsController() || hasFiles(member.opened().around())) {
             var _ = keyspaces.running();
         } else {
             catalog.events().wakeWith(keyspaces::startSoonIfNeeded);
@@ -82,11 +82,11 @@ final class MemberKeyspaces implements AutoCloseable {
     private void serve() {
         Surroundings around = member.opened().around();
         member.serve(PeerRoute.KEYSPACES, paths);
-        member.serve(PeerRoute.CATALOG, exchange -> HttpPeers.serve(view(), exchange));
+        member.serve(PeerRoute.CATALOG, exchange -> HttpCatalogPeers.serve(view(), exchange));
         KeyspaceAdmin admin =
                 new KeyspaceAdmin(
                         around.config(),
-                        new TrashingDisk(around.disk(), this::trash),
+                        new IncrementalDeletionDisk(around.disk(), this::deleter),
                         member.services(),
                         this::forAdmin);
         admin.attach(member::serve);
@@ -99,14 +99,16 @@ final class MemberKeyspaces implements AutoCloseable {
                 new StartingControl(this),
                 view(),
                 this::replicas,
-                new MemberDoors(member, clients, view(), this::entrance),
+                new MemberListeners(member, clients, view(), this::frontend),
                 count -> {
                     RunningKeyspaces started = running;
                     return started == null ? null : started.engines().obstacle(count);
                 });
     }
 
-    /** The keeper reports files that the catalog lacks, or clears up after a failed creation. */
+    /**
+     * The controller reports files that the catalog lacks, or clears up after a failed creation.
+     */
     private static boolean hasFiles(Surroundings around) throws StartException {
         Path folder = around.dir().root().resolve("keyspaces");
         try {
@@ -117,7 +119,7 @@ final class MemberKeyspaces implements AutoCloseable {
         }
     }
 
-    private KeptKeyspaces view() {
+    private ControllerState view() {
         synchronized (catalog) {
             if (view == null) {
                 view = catalog.newView();
@@ -140,14 +142,14 @@ final class MemberKeyspaces implements AutoCloseable {
         }
     }
 
-    private @Nullable Trash trash() {
+    private @Nullable IncrementalDeleter deleter() {
         RunningKeyspaces started = running;
-        return started == null ? null : started.replicas().trash();
+        return started == null ? null : started.replicas().deleter();
     }
 
-    private @Nullable Entrance entrance() {
+    private @Nullable ClientFrontend frontend() {
         RunningKeyspaces started = running;
-        return started == null ? null : started.entrance();
+        return started == null ? null : started.frontend();
     }
 
     /** What clients have done in the replicas that run. */
@@ -163,7 +165,7 @@ final class MemberKeyspaces implements AutoCloseable {
 
     /** Called on the apply loop, within an entry. */
     private void startSoonIfNeeded() {
-        if (catalog.needsKeeper() && !isStartDue.getAndSet(true)) {
+        if (catalog.needsController() && !isStartDue.getAndSet(true)) {
             try {
                 member.services().threads().background().execute(this::startIfNeeded);
             } catch (RejectedExecutionException _) {
@@ -175,11 +177,11 @@ final class MemberKeyspaces implements AutoCloseable {
     synchronized void startIfNeeded() {
         isStartDue.set(false);
         try {
-            if (!isClosed && catalog.needsKeeper()) {
+            if (!isClosed && catalog.needsController()) {
                 var _ = running();
             }
         } catch (StartException | RuntimeException | Error e) {
-            // Without the entrance, the clients of keyspaces would reach the main store.
+            // Without the front end, the clients of keyspaces would reach the main store.
             member.opened().around().log().error("cannot start the keyspaces", e);
             member.fail(e);
         }

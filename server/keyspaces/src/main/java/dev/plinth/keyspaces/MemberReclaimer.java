@@ -1,9 +1,9 @@
 package dev.plinth.keyspaces;
 
-import dev.plinth.keyspaces.entrance.Entrance;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.memory.KeyspaceEngines;
 import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.keyspaces.routing.ClientFrontend;
 import dev.plinth.server.memory.MemoryShare.Kind;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -14,7 +14,8 @@ import java.util.function.Consumer;
  * Takes memory back in ways from which clients recover by themselves: they connect again and resume
  * their watches, or they log in again.
  */
-record MemberReclaimer(LocalKeyspaces keyspaces, Entrance entrance, ScheduledExecutorService timer)
+record MemberReclaimer(
+        LocalKeyspaces keyspaces, ClientFrontend frontend, ScheduledExecutorService timer)
         implements KeyspaceEngines.Reclaimer {
     @Override
     public void inASecond(Runnable task) {
@@ -28,7 +29,7 @@ record MemberReclaimer(LocalKeyspaces keyspaces, Entrance entrance, ScheduledExe
     @Override
     public void disconnect(long clusterId, Kind lacking) {
         takeBack(
-                clusterId, lacking, "closing its connections", _ -> entrance.disconnect(clusterId));
+                clusterId, lacking, "closing its connections", _ -> frontend.disconnect(clusterId));
     }
 
     @Override

@@ -1,16 +1,16 @@
 package dev.plinth.keyspaces;
 
-import dev.plinth.keyspaces.entrance.Entrance;
-import dev.plinth.keyspaces.keeper.Events;
-import dev.plinth.keyspaces.keeper.Keeper;
-import dev.plinth.keyspaces.keeper.KeptKeyspaces;
-import dev.plinth.keyspaces.keeper.NewKeyspaces;
+import dev.plinth.keyspaces.controller.ControllerEvents;
+import dev.plinth.keyspaces.controller.ControllerState;
+import dev.plinth.keyspaces.controller.PendingCreations;
+import dev.plinth.keyspaces.controller.ReplicaController;
 import dev.plinth.keyspaces.links.sockets.KeyspacePaths;
 import dev.plinth.keyspaces.links.sockets.SharedNetwork;
 import dev.plinth.keyspaces.local.KeyspaceControl;
-import dev.plinth.keyspaces.members.MembersPort;
+import dev.plinth.keyspaces.membership.MembershipEndpoint;
 import dev.plinth.keyspaces.memory.KeyspaceEngines;
 import dev.plinth.keyspaces.replica.MemberReplicas;
+import dev.plinth.keyspaces.routing.ClientFrontend;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.AgentThread;
 import dev.plinth.server.boot.engine.Surroundings;
@@ -36,7 +36,7 @@ record RunningKeyspaces(
         KeyspaceControl control,
         MemberReplicas replicas,
         KeyspaceEngines engines,
-        Entrance entrance,
+        ClientFrontend frontend,
         RunningParts parts) {
     /** To open or close a replica is mostly to wait for syncs, which the disk can combine. */
     private static final int FILE_TASKS_PER_CORE = 4;
@@ -47,10 +47,10 @@ record RunningKeyspaces(
     static RunningKeyspaces start(
             RunningMember member,
             ClientPorts clients,
-            Events events,
-            KeptKeyspaces view,
+            ControllerEvents events,
+            ControllerState view,
             KeyspacePaths paths,
-            MembersPort members)
+            MembershipEndpoint members)
             throws StartException {
         Surroundings around = member.opened().around();
         RunningParts parts = new RunningParts(around.log());
@@ -62,15 +62,15 @@ record RunningKeyspaces(
                     new KeyspaceEngines(member.opened(), member.services().memory().share());
             MemberReplicas replicas = MemberReplicas.of(member, network, engines);
             parts.onClose("threads of keyspaces", replicas);
-            Keeper keeper =
-                    new Keeper(
+            ReplicaController controller =
+                    new ReplicaController(
                             view,
                             events,
-                            new Keeper.Host(
+                            new ReplicaController.Host(
                                     replicas,
-                                    NewKeyspaces.in(
+                                    PendingCreations.in(
                                             MarkFile.ofNewKeyspaces(around.disk(), around.dir())),
-                                    new HttpPeers(member.http()),
+                                    new HttpCatalogPeers(member.http()),
                                     workers(parts),
                                     FILE_TASKS_PER_CORE
                                             * Runtime.getRuntime().availableProcessors(),
@@ -78,22 +78,22 @@ record RunningKeyspaces(
                                     around.clock(),
                                     new SecureRandom(),
                                     around.log()));
-            Entrance entrance = Entrance.open(member, clients, view);
-            parts.onClose("ports of keyspaces", entrance);
-            view.routeWith(entrance::settled);
+            ClientFrontend frontend = ClientFrontend.open(member, clients, view);
+            parts.onClose("ports of keyspaces", frontend);
+            view.routeWith(frontend::settled);
             engines.reclaimWith(
-                    new MemberReclaimer(view, entrance, member.services().threads().timer()));
+                    new MemberReclaimer(view, frontend, member.services().threads().timer()));
             CompletableFuture<Void> failed = new CompletableFuture<>();
-            events.wakeWith(run(keeper, member, parts, failed));
+            events.wakeWith(run(controller, member, parts, failed));
 
             parts.onClose(
                     "replicas",
                     () ->
-                            CompletableFuture.anyOf(keeper.stop().toCompletableFuture(), failed)
+                            CompletableFuture.anyOf(controller.stop().toCompletableFuture(), failed)
                                     .join());
             members.start(view, agent -> run(agent, member, parts, failed));
             parts.onClose("leadership of keyspaces", members::handOver);
-            return new RunningKeyspaces(keeper.control(), replicas, engines, entrance, parts);
+            return new RunningKeyspaces(controller.control(), replicas, engines, frontend, parts);
         } catch (StartException | RuntimeException | Error e) {
             parts.close();
             throw e;

@@ -1,8 +1,8 @@
 package dev.plinth.keyspaces;
 
+import dev.plinth.keyspaces.catalog.AccessPolicy;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.result.RefusedException;
@@ -12,7 +12,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Starts the keeper for the first change. */
+/** Starts the controller for the first change. */
 record StartingControl(MemberKeyspaces keyspaces) implements KeyspaceControl {
     private <T> CompletionStage<T> call(Function<KeyspaceControl, CompletionStage<T>> change) {
         try {
@@ -40,7 +40,7 @@ record StartingControl(MemberKeyspaces keyspaces) implements KeyspaceControl {
     }
 
     @Override
-    public CompletionStage<Void> decide(Policy.Decision decision) {
+    public CompletionStage<Void> decide(AccessPolicy.Decision decision) {
         return call(control -> control.decide(decision));
     }
 

@@ -2,13 +2,13 @@ package dev.plinth.steward;
 
 import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.steward.rules.Step;
-import dev.plinth.steward.survey.Situation;
+import dev.plinth.steward.survey.LocalState;
 import java.util.concurrent.CompletionStage;
 
 /** All that a steward can see of its member, and do with it. Nothing blocks. */
 public interface Controls {
     /** Any thread. */
-    Situation look();
+    LocalState look();
 
     /** Completes with whether a linearizable read has passed. */
     CompletionStage<Boolean> confirmQuorum();

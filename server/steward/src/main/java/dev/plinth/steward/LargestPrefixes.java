@@ -4,7 +4,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.mvcc.usage.PrefixUsage;
 import dev.plinth.server.observability.SafeText;
-import dev.plinth.steward.survey.Space;
+import dev.plinth.steward.survey.DatabaseSpace;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.stream.Collectors;
@@ -32,9 +32,9 @@ final class LargestPrefixes {
                 Locale.ROOT,
                 "\"%s\": %s in %d %s, %s of history",
                 SafeText.of(Arrays.copyOf(prefix, Math.min(prefix.length, SHOWN_BYTES_MAX))),
-                Space.mebibytes(usage.liveBytes()),
+                DatabaseSpace.mebibytes(usage.liveBytes()),
                 usage.keys(),
                 usage.keys() == 1 ? "key" : "keys",
-                Space.mebibytes(usage.historyBytes()));
+                DatabaseSpace.mebibytes(usage.historyBytes()));
     }
 }

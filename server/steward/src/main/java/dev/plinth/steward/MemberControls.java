@@ -17,9 +17,9 @@ import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.steward.repair.FoundDamage;
 import dev.plinth.steward.rules.Step;
+import dev.plinth.steward.survey.DatabaseSpace;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Report;
-import dev.plinth.steward.survey.Situation;
-import dev.plinth.steward.survey.Space;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
@@ -42,7 +42,7 @@ final class MemberControls implements Controls {
 
     private final OpenedMember opened;
     private final ConsensusMember member;
-    private final Stewardship.Host host;
+    private final StewardAssembly.Host host;
     private final FoundDamage damage;
     private final Histogram syncSeconds;
     private final BooleanSupplier isMainPaused;
@@ -55,7 +55,7 @@ final class MemberControls implements Controls {
      */
     MemberControls(
             OpenedMember opened,
-            Stewardship.Host host,
+            StewardAssembly.Host host,
             FoundDamage damage,
             BooleanSupplier isMainPaused) {
         this.isMainPaused = isMainPaused;
@@ -67,7 +67,7 @@ final class MemberControls implements Controls {
     }
 
     @Override
-    public Situation look() {
+    public LocalState look() {
         Report.Running own = report();
         long now = opened.around().clock().monotonicNanos();
         Map<Long, Long> connected = new HashMap<>();
@@ -82,7 +82,7 @@ final class MemberControls implements Controls {
             member.progress()
                     .forEach((id, progress) -> stored.merge(id, progress.match(), Math::max));
         }
-        return new Situation(
+        return new LocalState(
                 own,
                 member.appliedIndex(),
                 connected,
@@ -136,9 +136,9 @@ final class MemberControls implements Controls {
         return compactedRevision;
     }
 
-    private Space space() {
+    private DatabaseSpace space() {
         Backend backend = opened.backend().get();
-        return new Space(
+        return new DatabaseSpace(
                 backend.sizeBytes(), backend.sizeOfContentBytes(), opened.quota().limitBytes());
     }
 
@@ -214,7 +214,7 @@ final class MemberControls implements Controls {
         } catch (RefusedException e) {
             throw new CompletionException(e);
         }
-        return "the file has " + Space.mebibytes(space().fileBytes());
+        return "the file has " + DatabaseSpace.mebibytes(space().fileBytes());
     }
 
     private CompletionStage<String> liftNoSpace(List<Long> ids) {

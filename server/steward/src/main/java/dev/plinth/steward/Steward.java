@@ -5,14 +5,14 @@ import dev.plinth.server.agent.Agent;
 import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.result.RefusedException;
-import dev.plinth.steward.rules.Duty;
-import dev.plinth.steward.rules.Notice;
+import dev.plinth.steward.rules.LoggedCondition;
+import dev.plinth.steward.rules.Reconciler;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Peers;
 import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Reports;
-import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
@@ -33,24 +33,24 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes the steps that a member's duties want, if they are safe, and one at a time in the whole
- * cluster.
+ * Takes the steps that a member's reconcilers want, if they are safe, and one at a time in the
+ * whole cluster.
  *
- * <p>No member commands another, and nothing is stored. When a duty is due, the steward surveys the
- * others and asks the duty for a step. If {@link Safety} allows it and no other steward is busy, it
- * reports itself as busy and does all that <em>again</em>. Only then does it take the step. Of two
- * stewards that do this together, the one that became busy later sees the other in its second
- * survey, so they never both act. That needs no clocks and no leader. If both see each other, they
- * wait for different times.
+ * <p>No member commands another, and nothing is stored. When a reconciler is due, the steward
+ * surveys the others and asks the reconciler for a step. If {@link Safety} allows it and no other
+ * steward is busy, it reports itself as busy and does all that <em>again</em>. Only then does it
+ * take the step. Of two stewards that do this together, the one that became busy later sees the
+ * other in its second survey, so they never both act. That needs no clocks and no leader. If both
+ * see each other, they wait for different times.
  *
  * <p>Between the two surveys, it writes an entry that changes nothing. In the second one, a member
- * only counts if it has stored that {@link Probe}, because a hung disk shows in no report.
+ * only counts if it has stored that {@link WriteProbe}, because a hung disk shows in no report.
  *
  * <p>In both surveys, the {@link DependentGroups} must agree as well.
  *
  * <p>There is one exception. A {@link Step.Change} only waits for other changes, and not for a
- * chore that has begun. A defragmentation may take longer than a deleted pod lives, and its member
- * keeps voting.
+ * maintenance task that has begun. A defragmentation may take longer than a deleted pod lives, and
+ * its member keeps voting.
  */
 public final class Steward implements Agent {
     /** A process that was paused must not act on what it heard before. */
@@ -81,10 +81,10 @@ public final class Steward implements Agent {
     private final long startNanos;
 
     /** The one that was served last comes last. */
-    private final List<Duty> duties;
+    private final List<Reconciler> reconcilers;
 
     /** The same in their first order, for other threads. */
-    private final List<Duty> allDuties;
+    private final List<Reconciler> allReconcilers;
 
     /** What other threads have completed. */
     private final Queue<Runnable> results = new ConcurrentLinkedQueue<>();
@@ -94,12 +94,12 @@ public final class Steward implements Agent {
     /** The step that the others are told about, from before the second survey until its end. */
     private volatile @Nullable Step claim;
 
-    private volatile boolean hasChore;
+    private volatile boolean hasTask;
     private volatile boolean isStopping;
     private @Nullable Taken change;
 
     /** Only of use while there is a claim; null for a member without others. */
-    private @Nullable Probe probe;
+    private @Nullable WriteProbe probe;
 
     /**
      * Repeats the second survey at {@link #askAgainAt}; null unless members still lack the probe.
@@ -114,19 +114,24 @@ public final class Steward implements Agent {
     private long recentIndex;
 
     /** Creates a steward, which does nothing until its first turn. */
-    public Steward(Controls controls, Peers peers, List<Duty> duties, Times times, Clock clock) {
+    public Steward(
+            Controls controls,
+            Peers peers,
+            List<Reconciler> reconcilers,
+            Times times,
+            Clock clock) {
         this.controls = controls;
         this.peers = peers;
-        this.duties = new ArrayList<>(duties);
-        this.allDuties = List.copyOf(duties);
+        this.reconcilers = new ArrayList<>(reconcilers);
+        this.allReconcilers = List.copyOf(reconcilers);
         this.times = times;
         this.clock = clock;
         this.startNanos = clock.monotonicNanos();
     }
 
-    /** Without duties it only reports, and needs no turns. */
-    boolean hasDuties() {
-        return !duties.isEmpty();
+    /** Without reconcilers it only reports, and needs no turns. */
+    boolean hasReconcilers() {
+        return !reconcilers.isEmpty();
     }
 
     /** Sets what asks for the next turn. */
@@ -145,7 +150,7 @@ public final class Steward implements Agent {
      * logs. Any thread.
      */
     public CompletionStage<Set<Long>> fitToLead() {
-        Situation here = controls.look();
+        LocalState here = controls.look();
         List<ClusterMember> voters =
                 here.otherVoters().stream()
                         .filter(voter -> here.isConnectedFor(voter.id(), 0))
@@ -163,9 +168,9 @@ public final class Steward implements Agent {
 
     /** The repairs and changes that are held back, with their reasons. Any thread. */
     List<String> waits() {
-        return allDuties.stream()
-                .flatMap(Duty::notices)
-                .map(Notice::text)
+        return allReconcilers.stream()
+                .flatMap(Reconciler::conditions)
+                .map(LoggedCondition::text)
                 .filter(text -> !text.isEmpty())
                 .toList();
     }
@@ -180,7 +185,7 @@ public final class Steward implements Agent {
         // A step leaves its mark before its claim ends, so the claim must be read first.
         Step claimed = claim;
         Set<Report.Flag> flags = EnumSet.noneOf(Report.Flag.class);
-        if (claimed != null || hasChore) {
+        if (claimed != null || hasTask) {
             flags.add(Report.Flag.BUSY);
         }
         if (claimed instanceof Step.Change) {
@@ -209,7 +214,7 @@ public final class Steward implements Agent {
             result.run();
         }
         long now = now();
-        Situation here = controls.look();
+        LocalState here = controls.look();
         if (now >= sampleAt) {
             sampleAt = now + times.electionNanos() / 2;
             recentIndex = sampledIndex == 0 ? here.own().index() : sampledIndex;
@@ -227,35 +232,38 @@ public final class Steward implements Agent {
                             new TimeoutException(
                                     isHandOver ? "the member has not taken over" : "timed out"));
         }
-        List<Duty> due = duties.stream().filter(duty -> duty.isDue(here, now)).toList();
+        List<Reconciler> due =
+                reconcilers.stream().filter(reconciler -> reconciler.isDue(here, now)).toList();
         if (!due.isEmpty() && !isSurveying && change == null && !isStopping && now >= surveyAt) {
-            Duty duty = due.getFirst();
-            duties.remove(duty);
-            duties.add(duty);
-            survey(duty);
+            Reconciler reconciler = due.getFirst();
+            reconcilers.remove(reconciler);
+            reconcilers.add(reconciler);
+            survey(reconciler);
         }
         return done;
     }
 
-    private void survey(Duty duty) {
+    private void survey(Reconciler reconciler) {
         isSurveying = true;
-        Situation here = controls.look();
+        LocalState here = controls.look();
         then(
-                duty.prepare(here, now()),
+                reconciler.prepare(here, now()),
                 urls -> {
-                    if (duty.needsQuorum(here) && here.leaderId() != 0) {
-                        then(controls.confirmQuorum(), hasQuorum -> ask(duty, urls, hasQuorum));
+                    if (reconciler.needsQuorum(here) && here.leaderId() != 0) {
+                        then(
+                                controls.confirmQuorum(),
+                                hasQuorum -> ask(reconciler, urls, hasQuorum));
                     } else {
-                        ask(duty, urls, false);
+                        ask(reconciler, urls, false);
                     }
                 });
     }
 
-    private void ask(Duty duty, List<String> moreUrls, boolean hasQuorum) {
-        Situation here = controls.look();
+    private void ask(Reconciler reconciler, List<String> moreUrls, boolean hasQuorum) {
+        LocalState here = controls.look();
         long askedAt = now();
         Step claimed = claim;
-        Probe open = claimed == null ? null : probe;
+        WriteProbe open = claimed == null ? null : probe;
         long index =
                 claimed == null || open == null
                         ? recentIndex
@@ -272,28 +280,28 @@ public final class Steward implements Agent {
                             && askedAt < open.until()
                             && new Safety(survey).awaitsMembers(claimed)) {
                         askAgainAt = now() + times.turnNanos() / 2;
-                        askAgain = () -> ask(duty, moreUrls, hasQuorum);
+                        askAgain = () -> ask(reconciler, moreUrls, hasQuorum);
                         return;
                     }
                     isSurveying = false;
-                    decide(duty, survey, askedAt);
+                    decide(reconciler, survey, askedAt);
                 });
     }
 
-    private void decide(Duty duty, Survey survey, long askedAt) {
-        Step step = isStopping ? new Step.Wait("") : duty.decide(survey, now());
+    private void decide(Reconciler reconciler, Survey survey, long askedAt) {
+        Step step = isStopping ? new Step.Wait("") : reconciler.decide(survey, now());
         String obstacle = obstacle(step, survey);
         if (obstacle != null) {
             if (claim != null && !(step instanceof Step.Wait)) {
                 surveyAt = now() + 2 * YIELD_NANOS * rank(survey.here());
             }
             claim = null;
-            duty.waits(obstacle, now());
+            reconciler.waits(obstacle, now());
             return;
         }
         CompletableFuture<Void> consent = askDependents(step, survey).toCompletableFuture();
         if (consent.state() == Future.State.SUCCESS) {
-            proceed(duty, step, survey, askedAt);
+            proceed(reconciler, step, survey, askedAt);
             return;
         }
         isSurveying = true;
@@ -302,10 +310,10 @@ public final class Steward implements Agent {
                 failure -> {
                     isSurveying = false;
                     if (failure.isEmpty()) {
-                        proceed(duty, step, survey, askedAt);
+                        proceed(reconciler, step, survey, askedAt);
                     } else {
                         claim = null;
-                        duty.refused(
+                        reconciler.refused(
                                 String.valueOf(RefusedException.of(failure.get()).getMessage()),
                                 now());
                     }
@@ -333,26 +341,26 @@ public final class Steward implements Agent {
         };
     }
 
-    private void proceed(Duty duty, Step step, Survey survey, long askedAt) {
+    private void proceed(Reconciler reconciler, Step step, Survey survey, long askedAt) {
         if (claim == null
                 || claim.getClass() != step.getClass()
                 || isStopping
                 || isOutdated(survey, askedAt)) {
             claim = step;
             probe = sendProbe(survey);
-            survey(duty);
+            survey(reconciler);
         } else {
-            take(duty, step, survey.here());
+            take(reconciler, step, survey.here());
         }
     }
 
-    private @Nullable Probe sendProbe(Survey first) {
+    private @Nullable WriteProbe sendProbe(Survey first) {
         if (first.here().others().isEmpty()) {
             return null;
         }
         // The reports show the result, also to a member that applies nothing.
         var _ = controls.probe();
-        return Probe.after(first, now() + PROBE_ELECTIONS * times.electionNanos());
+        return WriteProbe.after(first, now() + PROBE_ELECTIONS * times.electionNanos());
     }
 
     private static @Nullable String obstacle(Step step, Survey survey) {
@@ -372,12 +380,12 @@ public final class Steward implements Agent {
                 .orElse(null);
     }
 
-    private static long rank(Situation here) {
+    private static long rank(LocalState here) {
         return here.members().stream().filter(each -> each.id() < here.selfId()).count();
     }
 
     private boolean isOutdated(Survey survey, long askedAt) {
-        Situation present = controls.look();
+        LocalState present = controls.look();
         return now() - askedAt > SURVEY_AGE_NANOS_MAX
                 || (probe != null && now() - probe.until() > SURVEY_AGE_NANOS_MAX)
                 || present.leaderId() != survey.here().leaderId()
@@ -386,8 +394,8 @@ public final class Steward implements Agent {
                 || !present.members().equals(survey.here().members());
     }
 
-    private void take(Duty duty, Step step, Situation here) {
-        duty.began(here);
+    private void take(Reconciler reconciler, Step step, LocalState here) {
+        reconciler.began(here);
         if (step instanceof Step.Stop) {
             stop();
         }
@@ -395,28 +403,28 @@ public final class Steward implements Agent {
         if (step instanceof Step.Change) {
             change = taken;
         } else {
-            hasChore = true;
+            hasTask = true;
             claim = null;
         }
         then(
                 taken.result().handle((text, failure) -> outcome(taken, text, failure)),
-                outcome -> ended(duty, step, outcome));
+                outcome -> ended(reconciler, step, outcome));
     }
 
-    private Duty.Outcome outcome(Taken taken, String text, @Nullable Throwable failure) {
-        return new Duty.Outcome(
+    private Reconciler.Outcome outcome(Taken taken, String text, @Nullable Throwable failure) {
+        return new Reconciler.Outcome(
                 failure == null,
                 failure == null ? text : String.valueOf(RefusedException.of(failure).getMessage()),
                 now() - taken.since());
     }
 
-    private void ended(Duty duty, Step step, Duty.Outcome outcome) {
-        duty.ended(step, outcome, controls.look(), now());
+    private void ended(Reconciler reconciler, Step step, Reconciler.Outcome outcome) {
+        reconciler.ended(step, outcome, controls.look(), now());
         if (step instanceof Step.Change) {
             change = null;
             claim = null;
         } else {
-            hasChore = false;
+            hasTask = false;
         }
     }
 

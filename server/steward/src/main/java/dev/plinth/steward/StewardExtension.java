@@ -26,8 +26,8 @@ import dev.plinth.server.routes.Access;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.steward.autopilot.AutopilotService;
 import dev.plinth.steward.repair.Scrub;
-import dev.plinth.steward.rules.Arrival;
-import dev.plinth.steward.statefulset.Departure;
+import dev.plinth.steward.rules.Joiner;
+import dev.plinth.steward.statefulset.PodShutdownGuard;
 import dev.plinth.steward.survey.Peers;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -41,29 +41,29 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Connects a {@link Stewardship} with the sockets and threads of a server. */
+/** Connects a {@link StewardAssembly} with the sockets and threads of a server. */
 final class StewardExtension implements MemberExtension {
 
     private static final int REQUEST_BYTES_MAX = 64 << 10;
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
 
     private final ServerConfig config;
-    private final Stewardship stewardship;
+    private final StewardAssembly assembly;
 
-    private volatile Stewardship.@Nullable Staff staff;
+    private volatile StewardAssembly.@Nullable Components components;
 
-    StewardExtension(ServerConfig config, Stewardship stewardship) {
+    StewardExtension(ServerConfig config, StewardAssembly assembly) {
         this.config = config;
-        this.stewardship = stewardship;
+        this.assembly = assembly;
     }
 
     @Override
     public StartPlan plan(StartingMember member) throws StartException {
         try {
-            Arrival arrival =
-                    stewardship.arrival(
+            Joiner joiner =
+                    assembly.joiner(
                             member.disk(), member.dir(), peers(member.http()), member.damage());
-            return arrival == null ? stewardship.usualPlan() : await(arrival, member);
+            return joiner == null ? assembly.usualPlan() : await(joiner, member);
         } catch (IOException e) {
             throw inaccessible(e);
         } catch (InterruptedException e) {
@@ -72,14 +72,14 @@ final class StewardExtension implements MemberExtension {
         }
     }
 
-    private StartPlan await(Arrival arrival, StartingMember member)
+    private StartPlan await(Joiner joiner, StartingMember member)
             throws StartException, IOException, InterruptedException {
-        Routes routes = stewardship.routes(arrival);
-        String refusal = Routes.refusal(arrival.report()).text();
+        StewardRoutes routes = assembly.routes(joiner);
+        String refusal = StewardRoutes.refusal(joiner.report()).text();
         PeerRouter.Endpoint peerPort =
                 exchange -> {
                     PeerRoute route = PeerRoute.of(exchange.path());
-                    return route != null && Routes.ALL.contains(route)
+                    return route != null && StewardRoutes.ALL.contains(route)
                             ? serve(routes, route, exchange)
                             : RequestBody.ignored(() -> exchange.refuse(503, refusal));
                 };
@@ -97,9 +97,9 @@ final class StewardExtension implements MemberExtension {
                 StartingMember.Listening _ = member.listen(probed, probes)) {
             Semaphore mayContinue = new Semaphore(0);
             StartPlan plan;
-            while ((plan = arrival.turn()) == null) {
+            while ((plan = joiner.turn()) == null) {
                 var _ =
-                        arrival.nextTurn(StewardExtension::after)
+                        joiner.nextTurn(StewardExtension::after)
                                 .whenComplete((_, _) -> mayContinue.release());
                 mayContinue.acquire();
             }
@@ -114,7 +114,7 @@ final class StewardExtension implements MemberExtension {
     @Override
     public void opened(OpenedMember member) throws StartException {
         try {
-            stewardship.opened(member);
+            assembly.opened(member);
         } catch (IOException e) {
             throw inaccessible(e);
         }
@@ -122,15 +122,15 @@ final class StewardExtension implements MemberExtension {
 
     @Override
     public void attach(RunningMember member) throws StartException {
-        Stewardship.Staff made;
+        StewardAssembly.Components made;
         try {
-            made = stewardship.staff(member.opened(), new Host(member), peers(member.http()));
+            made = assembly.components(member.opened(), new Host(member), peers(member.http()));
         } catch (IOException e) {
             throw inaccessible(e);
         }
-        staff = made;
+        components = made;
         AutopilotService.attach(member, made.overview());
-        for (PeerRoute route : Routes.ALL) {
+        for (PeerRoute route : StewardRoutes.ALL) {
             if (isOn(route)) {
                 member.serve(route, exchange -> serve(made.routes(), route, exchange));
             }
@@ -155,16 +155,16 @@ final class StewardExtension implements MemberExtension {
             KeyspaceSteward made;
             try {
                 made =
-                        stewardship.staffOfKeyspace(
+                        assembly.staffOfKeyspace(
                                 replica.opened(), new Host(replica), peers(replica.http()));
             } catch (IOException e) {
                 throw inaccessible(e);
             }
             own = made;
-            AutopilotService.attach(replica, made.staff().overview());
+            AutopilotService.attach(replica, made.components().overview());
             replica.serve(
                     PeerRoute.STATE,
-                    exchange -> serve(made.staff().routes(), PeerRoute.STATE, exchange));
+                    exchange -> serve(made.components().routes(), PeerRoute.STATE, exchange));
         }
 
         @Override
@@ -174,7 +174,7 @@ final class StewardExtension implements MemberExtension {
 
         @Override
         public void stopping(boolean isSignalled) {
-            Objects.requireNonNull(own).staff().steward().stop();
+            Objects.requireNonNull(own).components().steward().stop();
         }
     }
 
@@ -189,8 +189,8 @@ final class StewardExtension implements MemberExtension {
 
     @Override
     public void start(RunningMember member) {
-        Stewardship.Staff made = Objects.requireNonNull(staff);
-        if (made.steward().hasDuties()) {
+        StewardAssembly.Components made = Objects.requireNonNull(components);
+        if (made.steward().hasReconcilers()) {
             made.steward().wakeWith(member.run(made.steward()));
         }
         Scrub scrub = made.scrub();
@@ -202,20 +202,20 @@ final class StewardExtension implements MemberExtension {
 
     @Override
     public CompletionStage<Set<Long>> fitToLead() {
-        return Objects.requireNonNull(staff).steward().fitToLead();
+        return Objects.requireNonNull(components).steward().fitToLead();
     }
 
     @Override
     public boolean removed() {
-        return stewardship.removed();
+        return assembly.removed();
     }
 
     @Override
     public void stopping(boolean isSignalled) {
-        Stewardship.Staff made = Objects.requireNonNull(staff);
-        Departure departure = made.departure();
-        if (isSignalled && departure != null) {
-            departure.begin().join();
+        StewardAssembly.Components made = Objects.requireNonNull(components);
+        PodShutdownGuard shutdownGuard = made.shutdownGuard();
+        if (isSignalled && shutdownGuard != null) {
+            shutdownGuard.begin().join();
         }
         made.steward().stop();
     }
@@ -224,7 +224,7 @@ final class StewardExtension implements MemberExtension {
         return new StartException("cannot access member directory: " + e.getMessage(), e);
     }
 
-    private static RequestBody serve(Routes routes, PeerRoute route, PeerExchange exchange) {
+    private static RequestBody serve(StewardRoutes routes, PeerRoute route, PeerExchange exchange) {
         String method = route.route().access() == Access.CONFIRMED ? "POST" : "GET";
         if (!exchange.method().equals(method)) {
             return RequestBody.ignored(() -> exchange.refuseMethod(method));
@@ -273,7 +273,7 @@ final class StewardExtension implements MemberExtension {
         };
     }
 
-    private record Host(RunningMember member) implements Stewardship.Host {
+    private record Host(RunningMember member) implements StewardAssembly.Host {
         @Override
         public PeerTransport transport() {
             return member.transport();

@@ -24,6 +24,6 @@ public final class StewardProvider implements ExtensionProvider {
             throws ConfigException {
         Pod pod = config.steward().isPod() ? Pod.ofProcess(config, environment, log) : null;
         return new StewardExtension(
-                config, new Stewardship(config, pod, clock, new SecureRandom(), log));
+                config, new StewardAssembly(config, pod, clock, new SecureRandom(), log));
     }
 }

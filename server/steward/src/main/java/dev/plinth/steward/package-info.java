@@ -3,8 +3,8 @@
  * repair, the autopilot, and following a StatefulSet.
  *
  * <p>Read {@link dev.plinth.steward.Steward} first, and then {@link
- * dev.plinth.steward.rules.Safety}. {@link dev.plinth.steward.Stewardship} puts the parts together
- * without sockets or threads, so the simulator runs the same code as a server. {@code
+ * dev.plinth.steward.rules.Safety}. {@link dev.plinth.steward.StewardAssembly} puts the parts
+ * together without sockets or threads, so the simulator runs the same code as a server. {@code
  * StewardExtension} adds those.
  */
 @NullMarked

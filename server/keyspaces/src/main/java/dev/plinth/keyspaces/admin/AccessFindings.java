@@ -1,8 +1,8 @@
 package dev.plinth.keyspaces.admin;
 
+import dev.plinth.keyspaces.catalog.AccessPolicy;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.diagnostics.Diagnosis.Severity;
 import java.util.ArrayList;
@@ -29,7 +29,7 @@ record AccessFindings(Catalog catalog, List<String> olderMembers, boolean verifi
     /** Release 0.4.0 opened the main store when the last client name of a keyspace went. */
     private void addMain(List<Diagnosis> findings) {
         List<String> listed = catalog.main().clientNames();
-        if (catalog.policy().main() == Policy.Main.UNDECIDED
+        if (catalog.policy().main() == AccessPolicy.Main.UNDECIDED
                 && !catalog.access().guardsMain()
                 && !(listed.isEmpty() && catalog.retired().clientNames().isEmpty())) {
             findings.add(
@@ -64,7 +64,7 @@ record AccessFindings(Catalog catalog, List<String> olderMembers, boolean verifi
     }
 
     private void addOlderMembers(List<Diagnosis> findings) {
-        if (catalog.policy().olderMembers() == Policy.OlderMembers.ALLOWED) {
+        if (catalog.policy().olderMembers() == AccessPolicy.OlderMembers.ALLOWED) {
             findings.add(
                     finding(
                             Severity.WARNING,

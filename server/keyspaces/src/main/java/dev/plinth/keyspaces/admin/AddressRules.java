@@ -1,10 +1,10 @@
 package dev.plinth.keyspaces.admin;
 
+import dev.plinth.keyspaces.catalog.AccessPolicy;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.catalog.Names;
-import dev.plinth.keyspaces.catalog.Policy;
+import dev.plinth.keyspaces.catalog.NameRules;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.x509.CertificateNames;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 record AddressRules(
         Catalog catalog,
         Set<String> memberHosts,
-        Doors doors,
+        ClientListeners listeners,
         @Nullable CertificateNames certificate) {
 
     /** Whether a client name is all that leads to this address. */
@@ -38,7 +38,7 @@ record AddressRules(
                 !after.equals(Address.NONE),
                 "clients could not reach this keyspace: it needs --port, --server-name or --client-name");
         if (after.port() != 0 && after.port() != before.port()) {
-            String obstacle = doors.portObstacle(after.port());
+            String obstacle = listeners.portObstacle(after.port());
             require(obstacle == null, "--port " + after.port() + ": " + obstacle);
         }
         checkTls(before, after);
@@ -64,12 +64,13 @@ record AddressRules(
                             + ": this name leads to the main store. Remove it there, or give the"
                             + " keyspace a --port or a --server-name too");
         }
-        Names.checkApart(after, catalog.main(), Catalog.MAIN);
+        NameRules.checkApart(after, catalog.main(), Catalog.MAIN);
     }
 
-    void checkMain(Address after, List<Policy.Decision> decisions) throws RefusedException {
+    void checkMain(Address after, List<AccessPolicy.Decision> decisions) throws RefusedException {
         require(
-                doors.verifiesCertificates() || !decisions.contains(Policy.Decision.ADMIT_LISTED),
+                listeners.verifiesCertificates()
+                        || !decisions.contains(AccessPolicy.Decision.ADMIT_LISTED),
                 "--admit listed needs client certificates, but the member does not ask for any");
         require(after.port() == 0, "the main store has the ports of --listen-client-urls");
         checkTls(catalog.main(), after);
@@ -90,21 +91,21 @@ record AddressRules(
 
     /** The catalog would refuse this too, but only after the upload of a snapshot. */
     private void checkWithOthers(String keyspace, Address address) throws RefusedException {
-        Names.checkAddress(address);
+        NameRules.checkAddress(address);
         for (Keyspace other : catalog.keyspaces()) {
             if (other.state() != Keyspace.State.DELETED && !other.name().equals(keyspace)) {
-                Names.checkApart(address, other.address(), other.name());
+                NameRules.checkApart(address, other.address(), other.name());
             }
         }
     }
 
     private void checkTls(Address before, Address after) throws RefusedException {
         require(
-                doors.hasTls() || added(before.serverNames(), after.serverNames()).isEmpty(),
+                listeners.hasTls() || added(before.serverNames(), after.serverNames()).isEmpty(),
                 "server names need TLS, but the member has no https:// URL in --listen-client-urls."
                         + " Without TLS, use --port");
         require(
-                doors.verifiesCertificates()
+                listeners.verifiesCertificates()
                         || added(before.clientNames(), after.clientNames()).isEmpty(),
                 "client names need client certificates, but the member does not ask for any. It needs"
                         + " an https:// URL, --trusted-ca-file and --client-cert-auth");

@@ -35,7 +35,7 @@ public final class KeyspaceAdmin implements AutoCloseable {
             KeyspaceControl control,
             LocalKeyspaces local,
             Supplier<Replicas> files,
-            Doors doors,
+            ClientListeners listeners,
             IntFunction<@Nullable String> memoryObstacle) {}
 
     private final ServerConfig config;

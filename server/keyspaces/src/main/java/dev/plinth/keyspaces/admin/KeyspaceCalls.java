@@ -26,10 +26,10 @@ public final class KeyspaceCalls {
     /** Takes a {@link MemberReport.Request}, and returns a {@link MemberReport}. */
     public static final MethodDescriptor<StringValue, StringValue> REPORT = method("Report");
 
-    /** Takes a {@link Change}, and returns the {@link Outcome} that it would have here. */
+    /** Takes a {@link ChangeRequest}, and returns the {@link Outcome} that it would have here. */
     public static final MethodDescriptor<StringValue, StringValue> CHECK = method("Check");
 
-    /** Takes a {@link Change}, and returns its {@link Outcome} when it is complete. */
+    /** Takes a {@link ChangeRequest}, and returns its {@link Outcome} when it is complete. */
     public static final MethodDescriptor<StringValue, StringValue> CHANGE = method("Change");
 
     /** Takes a {@link Transfer}, and returns a {@link Transfer.Progress}. */

@@ -20,7 +20,9 @@ import java.util.stream.Collectors;
  * keyspaces have it.
  */
 record KeyspaceFindings(
-        KeyspaceFindings.StrayFiles strayFiles, KeptFiles keptFiles, Certificates certificates) {
+        KeyspaceFindings.StrayFiles strayFiles,
+        RetainedFiles keptFiles,
+        Certificates certificates) {
     static final String TOPIC = RuleEvaluation.KEYSPACES;
 
     private static final int NAMES_MAX = 8;

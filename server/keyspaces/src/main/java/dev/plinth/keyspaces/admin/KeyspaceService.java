@@ -2,8 +2,8 @@ package dev.plinth.keyspaces.admin;
 
 import com.google.protobuf.StringValue;
 import dev.plinth.keyspaces.catalog.Catalog;
-import dev.plinth.keyspaces.replica.GentleDisk;
 import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.keyspaces.replica.ThrottledDisk;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.api.SnapshotStream;
 import dev.plinth.server.clients.call.Client;
@@ -39,7 +39,7 @@ final class KeyspaceService implements AutoCloseable {
     private final Path dataDir;
     private final Certificates certificates;
     private final Transfers transfers;
-    private final Reports reports;
+    private final ReportBuilder reports;
 
     KeyspaceService(
             ServerConfig config, Disk disk, ServiceContext main, KeyspaceAdmin.Parts parts) {
@@ -50,21 +50,22 @@ final class KeyspaceService implements AutoCloseable {
         this.certificates = new Certificates(config);
         this.transfers =
                 new Transfers(
-                        new GentleDisk(disk, main.measurements().clock(), LockSupport::parkNanos),
+                        new ThrottledDisk(
+                                disk, main.measurements().clock(), LockSupport::parkNanos),
                         dataDir,
                         main.measurements().clock(),
                         main.random(),
                         this::later,
                         main.measurements().log());
         this.reports =
-                new Reports(
+                new ReportBuilder(
                         parts.local(),
-                        parts.doors(),
+                        parts.listeners(),
                         main.state().member(),
                         certificates,
                         new KeyspaceFindings(
                                 this::strayFiles,
-                                new KeptFiles(disk, dataDir.resolve(KeyspaceAdmin.KEYSPACES)),
+                                new RetainedFiles(disk, dataDir.resolve(KeyspaceAdmin.KEYSPACES)),
                                 certificates));
     }
 
@@ -100,13 +101,13 @@ final class KeyspaceService implements AutoCloseable {
             return reports.of(decode(request, MemberReport.Request.class), call.nanosLeft());
         }
         if (method.equals(KeyspaceCalls.TRANSFER)) {
-            return transfer(PieceText.cut(request));
+            return transfer(ChunkJson.cut(request));
         }
-        Change change = decode(request, Change.class);
+        ChangeRequest change = decode(request, ChangeRequest.class);
         if (method.equals(KeyspaceCalls.CHECK)) {
             return changes(change, call).check();
         }
-        Change.Content content = change.content();
+        ChangeRequest.Content content = change.content();
         Upload upload = content == null ? null : transfers.take(content.upload());
         try {
             return changes(change, call).make(upload == null ? null : upload.path());
@@ -131,14 +132,16 @@ final class KeyspaceService implements AutoCloseable {
     }
 
     /** The rules need the current catalog. */
-    private Changes changes(Change change, UnaryCall call) throws InterruptedException {
-        if (!Reports.await(Reports.read(main.state().member()), QUORUM_NANOS)) {
+    private ChangeExecutor changes(ChangeRequest change, UnaryCall call)
+            throws InterruptedException {
+        if (!ReportBuilder.await(ReportBuilder.read(main.state().member()), QUORUM_NANOS)) {
             throw Status.UNAVAILABLE.withDescription(KeyspaceCalls.NO_QUORUM).asRuntimeException();
         }
-        return new Changes(parts, certificates, transfers, change, Client.of(call.call()).origin());
+        return new ChangeExecutor(
+                parts, certificates, transfers, change, Client.of(call.call()).origin());
     }
 
-    private Object transfer(PieceText request) throws RefusedException, IOException {
+    private Object transfer(ChunkJson request) throws RefusedException, IOException {
         Transfer step = decode(request.document(), Transfer.class);
         String data = request.base64().isEmpty() ? step.data() : request.base64();
         return switch (step.action()) {

@@ -14,12 +14,12 @@ import java.util.stream.Stream;
  * kind, the main store admits only those that are listed for it.
  *
  * @param memberHosts the server names that always lead to the main store
- * @param ownServerNames as in {@link Change}
+ * @param ownServerNames as in {@link ChangeRequest}
  */
 record LockoutRules(
         Catalog now,
         Set<String> memberHosts,
-        Doors doors,
+        ClientListeners listeners,
         Origin caller,
         List<String> ownServerNames) {
 
@@ -30,7 +30,7 @@ record LockoutRules(
         Address own =
                 lacking(
                         ownServerNames.stream()
-                                .map(name -> new Doors.Names(name, caller.certificate()))
+                                .map(name -> new ClientListeners.Names(name, caller.certificate()))
                                 .toList(),
                         next);
         // Only an operator may decide that a tenant's certificate opens the main store.
@@ -56,8 +56,8 @@ record LockoutRules(
 
     private MainAccess judge(Catalog next, Address added, boolean isOfMain)
             throws RefusedException {
-        List<Doors.Names> shutOut = doors.lockedOut(next);
-        for (Doors.Names names : shutOut) {
+        List<ClientListeners.Names> shutOut = listeners.lockedOut(next);
+        for (ClientListeners.Names names : shutOut) {
             if (isCaller(names)) {
                 throw RefusedException.unmapped(
                         "this would lock you out of the main store ("
@@ -73,7 +73,7 @@ record LockoutRules(
                 lacking(shutOut, next));
     }
 
-    private boolean isCaller(Doors.Names names) {
+    private boolean isCaller(ClientListeners.Names names) {
         boolean isAlwaysAdmitted = caller.port() == 0 && caller.certificate().isEmpty();
         return !isAlwaysAdmitted
                 && names.clientName().equals(caller.certificate())
@@ -81,7 +81,7 @@ record LockoutRules(
                         || memberHosts.contains(names.serverName()));
     }
 
-    private String remedy(Doors.Names names, Catalog next, boolean isOfMain) {
+    private String remedy(ClientListeners.Names names, Catalog next, boolean isOfMain) {
         if (names.clientName().isEmpty() && Kind.CLIENT.isStrict(next)) {
             return "Once there are client names, it needs a certificate: connect with --cert, or"
                     + " through a unix:// client URL";
@@ -98,7 +98,7 @@ record LockoutRules(
     }
 
     /** The names of these clients that the main store needs, and that it can have. */
-    private Address lacking(List<Doors.Names> clients, Catalog next) {
+    private Address lacking(List<ClientListeners.Names> clients, Catalog next) {
         List<Address> tenants =
                 next.keyspaces().stream()
                         .filter(keyspace -> keyspace.state() != Keyspace.State.DELETED)
@@ -106,12 +106,12 @@ record LockoutRules(
                         .toList();
         return new Address(
                 0,
-                unlisted(clients.stream().map(Doors.Names::serverName), next, Kind.SERVER)
+                unlisted(clients.stream().map(ClientListeners.Names::serverName), next, Kind.SERVER)
                         .filter(name -> !memberHosts.contains(name))
                         .filter(name ->
                                 tenants.stream().noneMatch(one -> one.serverNames().contains(name)))
                         .toList(),
-                unlisted(clients.stream().map(Doors.Names::clientName), next, Kind.CLIENT)
+                unlisted(clients.stream().map(ClientListeners.Names::clientName), next, Kind.CLIENT)
                         .filter(name ->
                                 tenants.stream().noneMatch(one -> AddressRules.selects(name, one)))
                         .toList());

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  * @param needed the names that the main store lacks for them, as far as names can help
  */
 public record MainAccess(
-        boolean narrows, Address added, List<Doors.Names> shutOut, Address needed) {
+        boolean narrows, Address added, List<ClientListeners.Names> shutOut, Address needed) {
     public static final MainAccess UNCHANGED =
             new MainAccess(false, Address.NONE, List.of(), Address.NONE);
 
@@ -66,7 +66,7 @@ public record MainAccess(
                 + (more > 0 ? "  and " + more + " more\n" : "");
     }
 
-    static String text(Doors.Names names) {
+    static String text(ClientListeners.Names names) {
         return (names.clientName().isEmpty()
                         ? "no client name"
                         : "client name " + SafeText.of(names.clientName()))

@@ -1,9 +1,9 @@
 package dev.plinth.keyspaces.admin;
 
+import dev.plinth.keyspaces.catalog.AccessPolicy;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 
@@ -12,13 +12,13 @@ import java.util.List;
  *
  * @param olderMembers the members for whose upgrade the policy waits
  */
-record OpeningRules(Catalog now, List<Policy.Decision> decisions, List<String> olderMembers) {
+record OpeningRules(Catalog now, List<AccessPolicy.Decision> decisions, List<String> olderMembers) {
     /** A keyspace without client names admits strangers, so removing the last one opens it. */
     void checkKeyspace(Keyspace keyspace, Address after) throws RefusedException {
         if (keyspace.address().clientNames().isEmpty() || !after.clientNames().isEmpty()) {
             return;
         }
-        if (!decisions.contains(Policy.Decision.ADMIT_ALL)) {
+        if (!decisions.contains(AccessPolicy.Decision.ADMIT_ALL)) {
             throw RefusedException.unmapped(
                     ("nothing was changed: without client names, keyspace %s would admit every client"
                                     + " that no keyspace lists or has listed. To shut its clients out,"
@@ -41,17 +41,17 @@ record OpeningRules(Catalog now, List<Policy.Decision> decisions, List<String> o
     /** The catalog after an update of the main store. */
     Catalog ofMain(Address after) throws RefusedException {
         Catalog next = now.withMain(after);
-        for (Policy.Decision decision : decisions) {
+        for (AccessPolicy.Decision decision : decisions) {
             next = next.with(next.access().decide(decision));
         }
         // The catalog keeps a decision about older members only while names are in use.
-        if (decisions.contains(Policy.Decision.REFUSE_OLDER_MEMBERS)
+        if (decisions.contains(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS)
                 && !next.access().usesNames()) {
             throw RefusedException.unmapped(
                     "nothing was changed: older members can only be refused while the main store"
                             + " admits only listed clients, or a keyspace has a server name");
         }
-        if (decisions.contains(Policy.Decision.ALLOW_OLDER_MEMBERS)
+        if (decisions.contains(AccessPolicy.Decision.ALLOW_OLDER_MEMBERS)
                 && next.access().usesNames()
                 && !now.access().usesNames()) {
             throw RefusedException.unmapped(

@@ -5,7 +5,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a {@link Change} has done, or would do.
+ * What a {@link ChangeRequest} has done, or would do.
  *
  * @param member the member that responds, in hexadecimal
  * @param keyspace as it is afterwards; null for a check, and for the main store

@@ -3,10 +3,10 @@ package dev.plinth.keyspaces.admin;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.entrance.Choice;
-import dev.plinth.keyspaces.entrance.Refusal;
-import dev.plinth.keyspaces.entrance.Rules;
-import dev.plinth.keyspaces.entrance.Visitor;
+import dev.plinth.keyspaces.routing.ClientInfo;
+import dev.plinth.keyspaces.routing.Refusal;
+import dev.plinth.keyspaces.routing.RoutingDecision;
+import dev.plinth.keyspaces.routing.RoutingRules;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 import java.util.Set;
@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
  *
  * @param tenants the open connections of all keyspaces
  */
-record TenantRules(Catalog now, List<String> memberUrls, List<Visitor> tenants) {
+record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenants) {
     private static final int SHOWN_MAX = 20;
 
     /** For a keyspace that is new, comes back, or gets another address. */
@@ -33,28 +33,28 @@ record TenantRules(Catalog now, List<String> memberUrls, List<Visitor> tenants) 
     }
 
     private void check(Catalog next, String changed) throws RefusedException {
-        Rules before = new Rules(now, memberUrls);
-        Rules after = new Rules(next, memberUrls);
+        RoutingRules before = new RoutingRules(now, memberUrls);
+        RoutingRules after = new RoutingRules(next, memberUrls);
         Set<String> moves = new TreeSet<>();
-        for (Visitor visitor : tenants) {
-            if (!(before.choose(visitor) instanceof Choice.To(Keyspace from))) {
+        for (ClientInfo clientInfo : tenants) {
+            if (!(before.choose(clientInfo) instanceof RoutingDecision.To(Keyspace from))) {
                 continue;
             }
-            Choice to = after.choose(visitor);
+            RoutingDecision to = after.choose(clientInfo);
             // An operator who takes a port or a name from a keyspace means to shut its clients out.
             boolean isMeant =
                     from.name().equals(changed)
-                            && !(to instanceof Choice.To(Keyspace other)
+                            && !(to instanceof RoutingDecision.To(Keyspace other)
                                     && other.state() != Keyspace.State.DELETED)
-                            && !to.equals(new Choice.Refused(Refusal.AMBIGUOUS));
+                            && !to.equals(new RoutingDecision.Refused(Refusal.AMBIGUOUS));
             if (!isMeant && !store(to).equals(from.name())) {
                 moves.add(
                         "  %s: from %s to %s\n"
                                 .formatted(
                                         MainAccess.text(
-                                                new Doors.Names(
-                                                        visitor.serverName(),
-                                                        visitor.clientName())),
+                                                new ClientListeners.Names(
+                                                        clientInfo.serverName(),
+                                                        clientInfo.clientName())),
                                         from.name(),
                                         store(to)));
             }
@@ -68,11 +68,11 @@ record TenantRules(Catalog now, List<String> memberUrls, List<Visitor> tenants) 
         }
     }
 
-    private static String store(Choice choice) {
+    private static String store(RoutingDecision choice) {
         return switch (choice) {
-            case Choice.Main _ -> Catalog.MAIN;
-            case Choice.To(Keyspace keyspace) -> keyspace.name();
-            case Choice.Refused _ -> "no store";
+            case RoutingDecision.Main _ -> Catalog.MAIN;
+            case RoutingDecision.To(Keyspace keyspace) -> keyspace.name();
+            case RoutingDecision.Refused _ -> "no store";
         };
     }
 }

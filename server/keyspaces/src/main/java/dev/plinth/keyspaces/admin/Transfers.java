@@ -160,9 +160,9 @@ final class Transfers implements AutoCloseable {
         try {
             byte[] piece = download.read(offset);
             continues = offset + piece.length < download.totalBytes();
-            return PieceText.paste(
+            return ChunkJson.paste(
                     new Transfer.Progress(id, download.totalBytes(), PIECE_BYTES, ""),
-                    PieceText.base64Of(piece));
+                    ChunkJson.base64Of(piece));
         } finally {
             if (!continues) {
                 end(id);

@@ -1,11 +1,11 @@
 package dev.plinth.keyspaces.catalog;
 
-import static dev.plinth.keyspaces.catalog.Names.quoted;
-import static dev.plinth.keyspaces.catalog.Names.refused;
+import static dev.plinth.keyspaces.catalog.NameRules.quoted;
+import static dev.plinth.keyspaces.catalog.NameRules.refused;
 
+import dev.plinth.keyspaces.catalog.AccessPolicy.Main;
+import dev.plinth.keyspaces.catalog.AccessPolicy.OlderMembers;
 import dev.plinth.keyspaces.catalog.Keyspace.State;
-import dev.plinth.keyspaces.catalog.Policy.Main;
-import dev.plinth.keyspaces.catalog.Policy.OlderMembers;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 import java.util.function.Predicate;
@@ -62,7 +62,7 @@ public record AccessRules(Catalog catalog) {
      * that lists it, such as that for its events.
      */
     private boolean keepsClientFromMoving(Keyspace expired) {
-        if (!Names.hasOnlyClientNames(expired.address())
+        if (!NameRules.hasOnlyClientNames(expired.address())
                 || catalog.byName(expired.name()) != null) {
             return false;
         }
@@ -73,16 +73,16 @@ public record AccessRules(Catalog catalog) {
                                     .filter(address -> address.clientNames().contains(name))
                                     .toList();
                     return !listing.isEmpty()
-                            && listing.stream().noneMatch(Names::hasOnlyClientNames)
+                            && listing.stream().noneMatch(NameRules::hasOnlyClientNames)
                             && !catalog.main().clientNames().contains(name);
                 };
         return expired.address().clientNames().stream().anyMatch(wouldMove);
     }
 
     /** The policy that a decision leads to. */
-    public Policy decide(Policy.Decision decision) throws RefusedException {
+    public AccessPolicy decide(AccessPolicy.Decision decision) throws RefusedException {
         Keyspace named = live().filter(AccessRules::hasClientNames).findFirst().orElse(null);
-        if (decision == Policy.Decision.ADMIT_ALL && named != null) {
+        if (decision == AccessPolicy.Decision.ADMIT_ALL && named != null) {
             throw refused(
                     "the main store cannot admit all clients while a keyspace has client names, as "
                             + quoted(named.name())
@@ -92,14 +92,14 @@ public record AccessRules(Catalog catalog) {
     }
 
     /** The policy that goes with the keyspaces as they are after a change. */
-    Policy settledPolicy() {
+    AccessPolicy settledPolicy() {
         OlderMembers older = catalog.policy().olderMembers();
         Main main = catalog.policy().main();
         if (guardsMain() && main != Main.LISTED) {
             main = older == OlderMembers.UNDECIDED ? Main.UNDECIDED : Main.LISTED;
         }
         // An etcd may join from now on, so the members must be asked again before the next refusal.
-        return new Policy(main, usesNames() ? older : OlderMembers.UNDECIDED);
+        return new AccessPolicy(main, usesNames() ? older : OlderMembers.UNDECIDED);
     }
 
     private Stream<Keyspace> live() {

@@ -25,8 +25,8 @@ public final class Catalog {
     private final Address main;
     private final Set<Long> leaving;
     private final Address retired;
-    private final Map<String, Hold> holds;
-    private final Policy policy;
+    private final Map<String, RouteFence> fences;
+    private final AccessPolicy policy;
     private final Map<Long, Keyspace> byClusterId = new HashMap<>();
     private final Map<String, Keyspace> byName = new HashMap<>();
 
@@ -35,7 +35,7 @@ public final class Catalog {
     }
 
     public Catalog(List<Keyspace> keyspaces, Address main, Set<Long> leaving, Address retired) {
-        this(keyspaces, main, leaving, retired, Map.of(), Policy.NONE);
+        this(keyspaces, main, leaving, retired, Map.of(), AccessPolicy.NONE);
     }
 
     public Catalog(
@@ -43,13 +43,13 @@ public final class Catalog {
             Address main,
             Set<Long> leaving,
             Address retired,
-            Map<String, Hold> holds,
-            Policy policy) {
+            Map<String, RouteFence> fences,
+            AccessPolicy policy) {
         this.keyspaces = List.copyOf(keyspaces);
         this.main = main;
         this.leaving = Set.copyOf(leaving);
         this.retired = retired;
-        this.holds = Map.copyOf(holds);
+        this.fences = Map.copyOf(fences);
         this.policy = policy;
         for (Keyspace each : this.keyspaces) {
             byClusterId.put(each.clusterId(), each);
@@ -84,12 +84,12 @@ public final class Catalog {
         return retired;
     }
 
-    /** By {@link Route#key}. */
-    public Map<String, Hold> holds() {
-        return holds;
+    /** By {@link ClientRoute#key}. */
+    public Map<String, RouteFence> fences() {
+        return fences;
     }
 
-    public Policy policy() {
+    public AccessPolicy policy() {
         return policy;
     }
 
@@ -102,15 +102,15 @@ public final class Catalog {
         List<Keyspace> all = new ArrayList<>(keyspaces);
         all.removeIf(other -> other.clusterId() == changed.clusterId());
         all.add(changed);
-        return new Catalog(all, main, leaving, retired, holds, policy);
+        return new Catalog(all, main, leaving, retired, fences, policy);
     }
 
     public Catalog withMain(Address names) {
-        return new Catalog(keyspaces, names, leaving, retired, holds, policy);
+        return new Catalog(keyspaces, names, leaving, retired, fences, policy);
     }
 
-    public Catalog with(Policy decided) {
-        return new Catalog(keyspaces, main, leaving, retired, holds, decided);
+    public Catalog with(AccessPolicy decided) {
+        return new Catalog(keyspaces, main, leaving, retired, fences, decided);
     }
 
     public @Nullable Keyspace byClusterId(long clusterId) {
@@ -129,13 +129,13 @@ public final class Catalog {
                 && main.equals(that.main)
                 && leaving.equals(that.leaving)
                 && retired.equals(that.retired)
-                && holds.equals(that.holds)
+                && fences.equals(that.fences)
                 && policy.equals(that.policy);
     }
 
     @Override
     public int hashCode() {
-        return Objects.hash(keyspaces, main, leaving, retired, holds, policy);
+        return Objects.hash(keyspaces, main, leaving, retired, fences, policy);
     }
 
     @Override
@@ -148,7 +148,7 @@ public final class Catalog {
                 + ", retired "
                 + retired
                 + ", holds "
-                + holds
+                + fences
                 + ", "
                 + policy;
     }

@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.catalog;
 
-import static dev.plinth.keyspaces.catalog.Names.quoted;
-import static dev.plinth.keyspaces.catalog.Names.refused;
+import static dev.plinth.keyspaces.catalog.NameRules.quoted;
+import static dev.plinth.keyspaces.catalog.NameRules.refused;
 
 import dev.plinth.keyspaces.catalog.Keyspace.State;
 import dev.plinth.server.state.cluster.ClusterMember;
@@ -24,10 +24,10 @@ final class CatalogRules {
     /** Bounds the catalog, and the files that deleted keyspaces keep. */
     static final int RECORDS_MAX = 3 * Catalog.KEYSPACES_MAX;
 
-    private final Content content;
+    private final CatalogContent content;
     private final ClusterView members;
 
-    CatalogRules(Content content, ClusterView members) {
+    CatalogRules(CatalogContent content, ClusterView members) {
         this.content = content;
         this.members = members;
     }
@@ -35,45 +35,45 @@ final class CatalogRules {
     /**
      * @param serial the number of its entry
      */
-    void apply(Change change, long serial) throws RefusedException {
-        HoldRules holds = new HoldRules(content, members.members().keySet());
-        Map<Route, Long> owners = holds.owners(change);
+    void apply(CatalogChange change, long serial) throws RefusedException {
+        RouteFenceRules fences = new RouteFenceRules(content, members.members().keySet());
+        Map<ClientRoute, Long> owners = fences.owners(change);
         switch (change) {
-            case Change.Create it -> create(it);
-            case Change.Seat it -> seat(it);
-            case Change.Vote it -> vote(it);
-            case Change.Activate it -> activate(it);
-            case Change.Update it -> update(it);
-            case Change.Delete it -> delete(it);
-            case Change.Undelete it -> undelete(existing(it.clusterId()));
-            case Change.Expire it -> expire(it);
-            case Change.Release it -> release(it);
-            case Change.Leave it -> leave(it);
-            case Change.Confirm it -> holds.confirm(it);
-            case Change.Decide it ->
+            case CatalogChange.Create it -> create(it);
+            case CatalogChange.Assign it -> assignment(it);
+            case CatalogChange.Vote it -> vote(it);
+            case CatalogChange.Activate it -> activate(it);
+            case CatalogChange.Update it -> update(it);
+            case CatalogChange.Delete it -> delete(it);
+            case CatalogChange.Undelete it -> undelete(existing(it.clusterId()));
+            case CatalogChange.Expire it -> expire(it);
+            case CatalogChange.Release it -> release(it);
+            case CatalogChange.Leave it -> leave(it);
+            case CatalogChange.Confirm it -> fences.confirm(it);
+            case CatalogChange.Decide it ->
                     content.setPolicy(content.catalog().access().decide(it.decision()));
-            case Change.Compare _, Change.Copy _ -> {}
+            case CatalogChange.Compare _, CatalogChange.Copy _ -> {}
         }
-        holds.holdMoved(owners, serial);
-        if (!content.policy().equals(Policy.NONE) && mayChangeAccess(change)) {
+        fences.fenceMoved(owners, serial);
+        if (!content.policy().equals(AccessPolicy.NONE) && mayChangeAccess(change)) {
             content.setPolicy(content.catalog().access().settledPolicy());
         }
     }
 
     /** The other changes are frequent, and should not cost a pass over all keyspaces. */
-    private static boolean mayChangeAccess(Change change) {
+    private static boolean mayChangeAccess(CatalogChange change) {
         return switch (change) {
-            case Change.Create _,
-                    Change.Update _,
-                    Change.Delete _,
-                    Change.Undelete _,
-                    Change.Decide _ ->
+            case CatalogChange.Create _,
+                    CatalogChange.Update _,
+                    CatalogChange.Delete _,
+                    CatalogChange.Undelete _,
+                    CatalogChange.Decide _ ->
                     true;
             default -> false;
         };
     }
 
-    private void create(Change.Create change) throws RefusedException {
+    private void create(CatalogChange.Create change) throws RefusedException {
         Keyspace known = content.get(change.clusterId());
         // The founder repeats its proposal until it knows the result.
         if (known != null
@@ -87,9 +87,9 @@ final class CatalogRules {
     }
 
     /** The keyspace that this change would add. Changes nothing. */
-    Keyspace admit(Change.Create change) throws RefusedException {
+    Keyspace admit(CatalogChange.Create change) throws RefusedException {
         String name = change.name();
-        Names.checkName(name);
+        NameRules.checkName(name);
         if (change.clusterId() == 0 || content.get(change.clusterId()) != null) {
             throw refused("the cluster ID " + MemberIds.text(change.clusterId()) + " is taken");
         }
@@ -153,13 +153,13 @@ final class CatalogRules {
     }
 
     private void checkAddress(String name, Address address) throws RefusedException {
-        Names.checkAddress(address);
+        NameRules.checkAddress(address);
         if (!name.equals(Catalog.MAIN)) {
-            Names.checkApart(address, content.main(), Catalog.MAIN);
+            NameRules.checkApart(address, content.main(), Catalog.MAIN);
         }
         for (Keyspace other : live()) {
             if (!other.name().equals(name)) {
-                Names.checkApart(address, other.address(), other.name());
+                NameRules.checkApart(address, other.address(), other.name());
             }
         }
     }
@@ -170,7 +170,7 @@ final class CatalogRules {
         }
     }
 
-    private void seat(Change.Seat change) throws RefusedException {
+    private void assignment(CatalogChange.Assign change) throws RefusedException {
         Keyspace keyspace = existing(change.clusterId());
         if (keyspace.state() == State.DELETED || keyspace.isOrphan()) {
             throw refused("keyspace " + quoted(keyspace.name()) + " has no replicas");
@@ -178,7 +178,7 @@ final class CatalogRules {
         long member = change.memberId();
         boolean isLearner = staying(member).isLearner();
         long replica = change.replicaId();
-        Long before = keyspace.seats().get(member);
+        Long before = keyspace.assignments().get(member);
         if (replica == 0
                 || !ReplicaIds.isOn(replica, member)
                 || (before != null
@@ -190,34 +190,36 @@ final class CatalogRules {
                             + " is not the latest one of member "
                             + MemberIds.text(member));
         }
-        Map<Long, Long> seats = new HashMap<>(keyspace.seats());
-        seats.put(member, replica);
+        Map<Long, Long> assignments = new HashMap<>(keyspace.assignments());
+        assignments.put(member, replica);
         Set<Long> unconfirmed = new HashSet<>(keyspace.origin().unconfirmed());
         // The end of a creation proves the votes of the cluster's voters.
-        if (!seats.equals(keyspace.seats()) && (isLearner || keyspace.state() == State.ACTIVE)) {
+        if (!assignments.equals(keyspace.assignments())
+                && (isLearner || keyspace.state() == State.ACTIVE)) {
             unconfirmed.add(member);
         }
-        content.put(keyspace.with(seats).withUnconfirmed(unconfirmed));
+        content.put(keyspace.with(assignments).withUnconfirmed(unconfirmed));
     }
 
-    private void vote(Change.Vote change) throws RefusedException {
+    private void vote(CatalogChange.Vote change) throws RefusedException {
         Keyspace keyspace = existing(change.clusterId());
         if (keyspace.state() != State.ACTIVE
-                || keyspace.seats().getOrDefault(change.memberId(), 0L) != change.replicaId()) {
+                || keyspace.assignments().getOrDefault(change.memberId(), 0L)
+                        != change.replicaId()) {
             throw refused(
                     "replica "
                             + MemberIds.text(change.replicaId())
                             + " has no seat in an active keyspace");
         }
-        Map<Long, Long> seats = new HashMap<>(keyspace.seats());
-        seats.keySet().retainAll(members.members().keySet());
+        Map<Long, Long> assignments = new HashMap<>(keyspace.assignments());
+        assignments.keySet().retainAll(members.members().keySet());
         Set<Long> unconfirmed = new HashSet<>(keyspace.origin().unconfirmed());
-        unconfirmed.retainAll(seats.keySet());
+        unconfirmed.retainAll(assignments.keySet());
         unconfirmed.remove(staying(change.memberId()).id());
-        content.put(keyspace.with(seats).withUnconfirmed(unconfirmed));
+        content.put(keyspace.with(assignments).withUnconfirmed(unconfirmed));
     }
 
-    private void activate(Change.Activate change) throws RefusedException {
+    private void activate(CatalogChange.Activate change) throws RefusedException {
         Keyspace keyspace = existing(change.clusterId());
         if (keyspace.state() == State.DELETED || keyspace.isOrphan()) {
             throw refused("keyspace " + quoted(keyspace.name()) + " has no replicas");
@@ -233,7 +235,7 @@ final class CatalogRules {
         content.put(keyspace.with(State.ACTIVE, 0));
     }
 
-    private void update(Change.Update change) throws RefusedException {
+    private void update(CatalogChange.Update change) throws RefusedException {
         String name = change.name();
         boolean isMain = name.equals(Catalog.MAIN);
         // During a restore there are two.
@@ -261,7 +263,7 @@ final class CatalogRules {
     }
 
     /** For a keyspace that is deleted already, this only sets another time. */
-    private void delete(Change.Delete change) throws RefusedException {
+    private void delete(CatalogChange.Delete change) throws RefusedException {
         Keyspace keyspace = existing(change.clusterId());
         if (change.isOnlyIfCreating() && keyspace.state() != State.CREATING) {
             throw refused("the creation of keyspace " + quoted(keyspace.name()) + " has ended");
@@ -284,10 +286,10 @@ final class CatalogRules {
             return deleted;
         }
         Set<Long> learners = new HashSet<>(members.confState().learners());
-        learners.retainAll(keyspace.seats().keySet());
+        learners.retainAll(keyspace.assignments().keySet());
         // The group may have removed a leaving member, even if the cluster keeps it after all.
         Set<Long> unconfirmed = new HashSet<>(content.leaving());
-        unconfirmed.retainAll(keyspace.seats().keySet());
+        unconfirmed.retainAll(keyspace.assignments().keySet());
         unconfirmed.addAll(keyspace.origin().unconfirmed());
         return deleted.withOrigin(keyspace.isOrphan(), learners).withUnconfirmed(unconfirmed);
     }
@@ -321,15 +323,16 @@ final class CatalogRules {
 
     /**
      * A group that comes back without a majority would block all removals of members. So this
-     * counts each seat that may have a vote, and relies only on those that are known to have one.
+     * counts each assignment that may have a vote, and relies only on those that are known to have
+     * one.
      */
     private void checkMajority(Keyspace keyspace) throws RefusedException {
-        List<Long> seated = new ArrayList<>(keyspace.seats().keySet());
-        seated.removeAll(keyspace.origin().learners());
-        if (seated.stream().allMatch(this::stays)) {
+        List<Long> assigned = new ArrayList<>(keyspace.assignments().keySet());
+        assigned.removeAll(keyspace.origin().learners());
+        if (assigned.stream().allMatch(this::stays)) {
             return;
         }
-        Voters voters = Voters.of(keyspace, this::stays);
+        UndeleteVoters voters = UndeleteVoters.of(keyspace, this::stays);
         if (!voters.hasMajority()) {
             throw refused(
                     "only "
@@ -347,7 +350,7 @@ final class CatalogRules {
         return members.members().containsKey(memberId) && !content.leaving().contains(memberId);
     }
 
-    private void expire(Change.Expire change) throws RefusedException {
+    private void expire(CatalogChange.Expire change) throws RefusedException {
         Keyspace keyspace = existing(change.clusterId());
         if (keyspace.isExpired()) {
             return;
@@ -356,18 +359,18 @@ final class CatalogRules {
                 || keyspace.keepUntilMillis() != change.keepUntilMillis()) {
             throw refused("keyspace " + quoted(keyspace.name()) + " keeps its files");
         }
-        // A member makes files before it takes its seat, so each may have some.
+        // A member makes files before it records its assignment, so each may have some.
         Map<Long, Long> holders = new HashMap<>();
         members.members().keySet().forEach(member -> holders.put(member, member));
         content.put(keyspace.with(State.DELETED, 0).with(holders));
     }
 
-    private void release(Change.Release change) throws RefusedException {
+    private void release(CatalogChange.Release change) throws RefusedException {
         Keyspace keyspace = existing(change.clusterId());
         if (!keyspace.isExpired()) {
             throw refused("keyspace " + quoted(keyspace.name()) + " keeps its files");
         }
-        Map<Long, Long> holders = new HashMap<>(keyspace.seats());
+        Map<Long, Long> holders = new HashMap<>(keyspace.assignments());
         holders.remove(change.memberId());
         holders.keySet().retainAll(members.members().keySet());
         if (holders.isEmpty()) {
@@ -377,7 +380,7 @@ final class CatalogRules {
         }
     }
 
-    private void leave(Change.Leave change) throws RefusedException {
+    private void leave(CatalogChange.Leave change) throws RefusedException {
         if (change.isLeaving()) {
             var _ = member(change.memberId());
         } else if (content.leaving().contains(change.memberId())
@@ -393,7 +396,7 @@ final class CatalogRules {
     /** The groups may have removed a member before its removal was withdrawn. */
     private void doubtVotesOf(long member) {
         for (Keyspace each : live()) {
-            if (!each.isOrphan() && each.seats().containsKey(member)) {
+            if (!each.isOrphan() && each.assignments().containsKey(member)) {
                 Set<Long> unconfirmed = new HashSet<>(each.origin().unconfirmed());
                 unconfirmed.add(member);
                 content.put(each.withUnconfirmed(unconfirmed));

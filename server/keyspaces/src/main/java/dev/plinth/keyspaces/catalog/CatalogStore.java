@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A member misses entries while it runs an earlier release, or if it gets a snapshot from one
  * that has. So each copy counts the entries that it has applied or refused, and each entry has the
  * count of its proposer. A member that finds a higher count than its own is behind, until it gets a
- * {@link Change.Copy}. The log cannot help it, because its database is past these entries.
+ * {@link CatalogChange.Copy}. The log cannot help it, because its database is past these entries.
  */
 public final class CatalogStore implements ExtensionChange {
     /** Called on the apply loop. It must not block. */
@@ -25,7 +25,7 @@ public final class CatalogStore implements ExtensionChange {
         void keyspaceChanged(long clusterId);
 
         /**
-         * The names of the main store, the policy, the holds or the leaving members may have
+         * The names of the main store, the policy, the route fences or the leaving members may have
          * changed.
          */
         void clusterChanged();
@@ -34,7 +34,7 @@ public final class CatalogStore implements ExtensionChange {
         void replaced();
 
         /** A member that has applied fewer entries wants something, or this one is behind. */
-        void compared(Change.Wish wish);
+        void compared(CatalogChange.Wish wish);
     }
 
     private static final String COUNTS = "counts";
@@ -45,7 +45,7 @@ public final class CatalogStore implements ExtensionChange {
     private final Listener listener;
 
     // Guarded by this. The backend's lock comes first.
-    private Content content;
+    private CatalogContent content;
     private long serial;
 
     /** The log has had at least this many of the catalog's entries. */
@@ -70,19 +70,19 @@ public final class CatalogStore implements ExtensionChange {
         this.homeId = homeId;
         this.members = members;
         this.listener = listener;
-        this.content = new Content(rows, homeId, listener::keyspaceChanged);
+        this.content = new CatalogContent(rows, homeId, listener::keyspaceChanged);
     }
 
     /** Reads the rows, at the start and after a leader's snapshot. */
     public void load() throws IOException {
         Map<String, ByteString> all = rows.all();
         ByteString counts = all.remove(COUNTS);
-        Content loaded = read(all);
+        CatalogContent loaded = read(all);
         synchronized (this) {
             content = loaded;
             serial = 0;
             if (counts != null) {
-                Encoding.In in = new Encoding.In(counts);
+                CatalogEncoding.In in = new CatalogEncoding.In(counts);
                 serial = in.number();
                 known = Math.max(known, in.number());
             }
@@ -107,19 +107,19 @@ public final class CatalogStore implements ExtensionChange {
     }
 
     /** Only for a database that no member has open. */
-    synchronized Content content() {
+    synchronized CatalogContent content() {
         return content;
     }
 
-    private Content read(Map<String, ByteString> all) throws IOException {
-        Content read = new Content(rows, homeId, listener::keyspaceChanged);
+    private CatalogContent read(Map<String, ByteString> all) throws IOException {
+        CatalogContent read = new CatalogContent(rows, homeId, listener::keyspaceChanged);
         for (Map.Entry<String, ByteString> row : all.entrySet()) {
             try {
                 read.read(row.getKey(), row.getValue());
             } catch (IOException e) {
                 throw new IOException(
                         "bucket cluster, key "
-                                + Names.quoted(CatalogRows.PREFIX + row.getKey())
+                                + NameRules.quoted(CatalogRows.PREFIX + row.getKey())
                                 + ": "
                                 + e.getMessage(),
                         e);
@@ -130,18 +130,19 @@ public final class CatalogStore implements ExtensionChange {
 
     @Override
     public synchronized void apply(ByteString bytes) throws RefusedException {
-        Encoding.Stamped stamped;
+        CatalogEncoding.Stamped stamped;
         boolean isReplaced;
         try {
-            stamped = Encoding.decode(bytes);
+            stamped = CatalogEncoding.decode(bytes);
             isReplaced =
-                    stamped.change() instanceof Change.Copy copy && adopt(copy, stamped.serial());
+                    stamped.change() instanceof CatalogChange.Copy copy
+                            && adopt(copy, stamped.serial());
         } catch (IOException e) {
             // A later release has made it, and this member misses it like any earlier release.
             known++;
             writeCounts();
-            listener.compared(Change.Wish.NOTHING);
-            throw Names.refused("this release cannot apply the change: " + e.getMessage());
+            listener.compared(CatalogChange.Wish.NOTHING);
+            throw NameRules.refused("this release cannot apply the change: " + e.getMessage());
         }
         boolean isAhead = serial > stamped.serial();
         serial++;
@@ -150,30 +151,30 @@ public final class CatalogStore implements ExtensionChange {
         if (isReplaced) {
             listener.replaced();
         }
-        if (isAhead && stamped.change() instanceof Change.Compare(Change.Wish wish)) {
+        if (isAhead && stamped.change() instanceof CatalogChange.Compare(CatalogChange.Wish wish)) {
             listener.compared(wish);
         } else if (isBehind()) {
-            listener.compared(Change.Wish.NOTHING);
+            listener.compared(CatalogChange.Wish.NOTHING);
         }
-        int holds = content.holds().size();
-        Policy policy = content.policy();
+        int fences = content.fences().size();
+        AccessPolicy policy = content.policy();
         new CatalogRules(content, members.get()).apply(stamped.change(), serial);
         boolean isResumed =
                 isRefusalSuspended
                         && (!content.policy().refusesOlderMembers()
-                                || stamped.change().equals(Change.Decide.REFUSAL));
+                                || stamped.change().equals(CatalogChange.Decide.REFUSAL));
         isRefusalSuspended &= !isResumed;
         if (isResumed
-                || stamped.change() instanceof Change.Update
-                || stamped.change() instanceof Change.Leave
+                || stamped.change() instanceof CatalogChange.Update
+                || stamped.change() instanceof CatalogChange.Leave
                 || !content.policy().equals(policy)
-                || content.holds().size() < holds) {
+                || content.fences().size() < fences) {
             listener.clusterChanged();
         }
     }
 
     /** If entries came between the making of the copy and now, this member remains behind. */
-    private boolean adopt(Change.Copy copy, long copySerial) throws IOException {
+    private boolean adopt(CatalogChange.Copy copy, long copySerial) throws IOException {
         if (copySerial <= serial && !(copy.isBest() && isBehind())) {
             return false;
         }
@@ -190,12 +191,12 @@ public final class CatalogStore implements ExtensionChange {
     }
 
     private void writeCounts() {
-        rows.put(COUNTS, new Encoding.Out().numbers(serial, known).bytes());
+        rows.put(COUNTS, new CatalogEncoding.Out().numbers(serial, known).bytes());
     }
 
     /** The content of an entry that makes this change. */
-    public ByteString encode(Change change) {
-        return Encoding.encode(new Encoding.Stamped(serial(), change));
+    public ByteString encode(CatalogChange change) {
+        return CatalogEncoding.encode(new CatalogEncoding.Stamped(serial(), change));
     }
 
     /** The content of an entry with a copy of the whole catalog. */
@@ -203,12 +204,13 @@ public final class CatalogStore implements ExtensionChange {
         // The count is read together with the rows, which the apply loop may be changing.
         Map<String, ByteString> all = new TreeMap<>(rows.all());
         ByteString counts = all.remove(COUNTS);
-        long count = counts == null ? 0 : new Encoding.In(counts).number();
-        return Encoding.encode(new Encoding.Stamped(count, new Change.Copy(all, isBest)));
+        long count = counts == null ? 0 : new CatalogEncoding.In(counts).number();
+        return CatalogEncoding.encode(
+                new CatalogEncoding.Stamped(count, new CatalogChange.Copy(all, isBest)));
     }
 
     /** The keyspace that a creation would add now. Changes nothing. */
-    public synchronized Keyspace preview(Change.Create change) throws RefusedException {
+    public synchronized Keyspace preview(CatalogChange.Create change) throws RefusedException {
         return new CatalogRules(content, members.get()).admit(change);
     }
 
@@ -220,7 +222,7 @@ public final class CatalogStore implements ExtensionChange {
         return content.get(clusterId);
     }
 
-    public synchronized Policy policy() {
+    public synchronized AccessPolicy policy() {
         return content.policy();
     }
 
@@ -244,7 +246,7 @@ public final class CatalogStore implements ExtensionChange {
         if (content.policy().refusesOlderMembers()) {
             return isRefusalSuspended;
         }
-        // The keeper asks in each of its turns, and the answer takes a look at every keyspace.
+        // The controller asks in each of its turns, and the answer takes a look at every keyspace.
         Catalog catalog = content.catalog();
         if (catalog != examined) {
             examined = catalog;
@@ -257,10 +259,10 @@ public final class CatalogStore implements ExtensionChange {
         return content.leaving().contains(memberId);
     }
 
-    /** Whether a {@link Hold} needs a {@link Change.Confirm} of this member. */
+    /** Whether a {@link RouteFence} needs a {@link CatalogChange.Confirm} of this member. */
     public synchronized boolean awaits(long memberId) {
-        return !content.holds().isEmpty()
-                && new HoldRules(content, members.get().members().keySet()).awaits(memberId);
+        return !content.fences().isEmpty()
+                && new RouteFenceRules(content, members.get().members().keySet()).awaits(memberId);
     }
 
     /** Whether the member can work as if there were no keyspaces. */
@@ -284,8 +286,8 @@ public final class CatalogStore implements ExtensionChange {
      * @param stored as in {@link CatalogRows#all}
      */
     public static Catalog catalogOf(Map<String, ByteString> stored) throws IOException {
-        Content content =
-                new Content(
+        CatalogContent content =
+                new CatalogContent(
                         CatalogRows.of(() -> {
                             throw new IllegalStateException("reading changes no row");
                         }),

@@ -10,8 +10,8 @@ import java.util.stream.Collectors;
  *
  * @param clusterId identifies the group for good; it is never used again
  * @param founderId the member that began the group as its only voter
- * @param seats for each member that has taken a seat, by its ID, the ID of its current replica.
- *     Once the keyspace has expired: the members that have yet to delete its files
+ * @param assignments for each member that has an assignment, by its ID, the ID of its current
+ *     replica. Once the keyspace has expired: the members that have yet to delete its files
  * @param keepUntilMillis when a deleted keyspace loses its files; otherwise 0
  */
 public record Keyspace(
@@ -21,7 +21,7 @@ public record Keyspace(
         Address address,
         long quotaBytes,
         long founderId,
-        Map<Long, Long> seats,
+        Map<Long, Long> assignments,
         long keepUntilMillis,
         Origin origin) {
     /** What operators see in place of the state of a keyspace that {@link #isMissing}. */
@@ -40,9 +40,9 @@ public record Keyspace(
      * @param wasActive whether its creation has ended
      * @param keepReplacedMillis how long the keyspace that it replaces keeps its files
      * @param isOrphan see {@link Keyspace#isOrphan}
-     * @param learners the members with a seat that were learners when it was last deleted
-     * @param unconfirmed the members with a seat that may have no vote, until their {@link
-     *     Change.Vote}
+     * @param learners the members with an assignment that were learners when it was last deleted
+     * @param unconfirmed the members with an assignment that may have no vote, until their {@link
+     *     CatalogChange.Vote}
      */
     public record Origin(
             boolean wasActive,
@@ -57,7 +57,7 @@ public record Keyspace(
     }
 
     public Keyspace {
-        seats = Map.copyOf(seats);
+        assignments = Map.copyOf(assignments);
     }
 
     /** A keyspace of this cluster that replaces no other one. */
@@ -68,7 +68,7 @@ public record Keyspace(
             Address address,
             long quotaBytes,
             long founderId,
-            Map<Long, Long> seats,
+            Map<Long, Long> assignments,
             long keepUntilMillis) {
         this(
                 name,
@@ -77,7 +77,7 @@ public record Keyspace(
                 address,
                 quotaBytes,
                 founderId,
-                seats,
+                assignments,
                 keepUntilMillis,
                 new Origin(state != State.CREATING, 0, false, Set.of(), Set.of()));
     }
@@ -115,7 +115,7 @@ public record Keyspace(
                 address,
                 quotaBytes,
                 founderId,
-                seats,
+                assignments,
                 newKeepUntilMillis,
                 past);
     }
@@ -136,7 +136,7 @@ public record Keyspace(
                 address,
                 quotaBytes,
                 founderId,
-                seats,
+                assignments,
                 keepUntilMillis,
                 new Origin(
                         origin.wasActive(),
@@ -154,7 +154,7 @@ public record Keyspace(
                 newAddress,
                 newQuotaBytes,
                 founderId,
-                seats,
+                assignments,
                 keepUntilMillis,
                 origin);
     }
@@ -172,7 +172,7 @@ public record Keyspace(
                 0);
     }
 
-    Keyspace with(Map<Long, Long> newSeats) {
+    Keyspace with(Map<Long, Long> newAssignments) {
         return new Keyspace(
                 name,
                 clusterId,
@@ -180,7 +180,7 @@ public record Keyspace(
                 address,
                 quotaBytes,
                 founderId,
-                newSeats,
+                newAssignments,
                 keepUntilMillis,
                 origin);
     }

@@ -54,7 +54,7 @@ public final class StoredCatalog {
         CatalogStore store = load(root, homeId);
         store.disown();
         Catalog before = store.catalog();
-        Content content = store.content();
+        CatalogContent content = store.content();
         for (Keyspace each : before.keyspaces()) {
             Long successor = successors.get(each.clusterId());
             if (successor != null) {
@@ -123,6 +123,6 @@ public final class StoredCatalog {
         public void replaced() {}
 
         @Override
-        public void compared(Change.Wish wish) {}
+        public void compared(CatalogChange.Wish wish) {}
     }
 }

@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
  * session. Only for the thread of {@link Links}, except where a method says so.
  */
 final class Contact {
-    private final Session session;
+    private final LinkSession session;
     private final LinkedReplica replica;
-    private final Link.Remote remote;
+    private final MemberLink.Remote remote;
     private final long sinceNanos;
     private final Outflow outflow;
     private final Inflow inflow;
@@ -24,7 +24,7 @@ final class Contact {
     private boolean isConfirmed;
     private boolean isClosed;
 
-    Contact(Session session, LinkedReplica replica, Link.Remote remote, Links links) {
+    Contact(LinkSession session, LinkedReplica replica, MemberLink.Remote remote, Links links) {
         this.session = session;
         this.replica = replica;
         this.remote = remote;
@@ -89,14 +89,14 @@ final class Contact {
 
     /** Tells the other side that this one is ready. It sends nothing before. */
     void begin(FrameWriter small) {
-        write(small, Frame.Kind.TAKEN, 0);
+        write(small, LinkFrame.Kind.TAKEN, 0);
     }
 
-    private void write(FrameWriter small, Frame.Kind kind, long value) {
+    private void write(FrameWriter small, LinkFrame.Kind kind, long value) {
         small.write(kind, replica.clusterId(), replica.run(), remote.run(), value);
     }
 
-    void handle(Frame frame, @Nullable Message message) throws StreamFormatException {
+    void handle(LinkFrame frame, @Nullable Message message) throws StreamFormatException {
         if (frame.senderRun != remote.run() || frame.receiverRun != replica.run()) {
             return;
         }
@@ -105,12 +105,12 @@ final class Contact {
                 hasArrivals = true;
                 session.hasArrivals(this);
             }
-            if (frame.kind == Frame.Kind.DATA) {
-                inflow.addData(frame.sequence, message, Frame.HEADER_BYTES + frame.value);
+            if (frame.kind == LinkFrame.Kind.DATA) {
+                inflow.addData(frame.sequence, message, LinkFrame.HEADER_BYTES + frame.value);
             } else {
                 inflow.add(message);
             }
-        } else if (frame.kind == Frame.Kind.REMOVED) {
+        } else if (frame.kind == LinkFrame.Kind.REMOVED) {
             replica.receiver().removed(remoteId());
         } else if (isConfirmed) {
             outflow.taken(frame.value);
@@ -135,12 +135,12 @@ final class Contact {
         }
         long taken = inflow.takeReport();
         if (taken > 0) {
-            write(small, Frame.Kind.TAKEN, taken);
+            write(small, LinkFrame.Kind.TAKEN, taken);
         }
         boolean hasMore = outflow.writeSmall(small);
         if (owesRemoval) {
             owesRemoval = false;
-            write(small, Frame.Kind.REMOVED, 0);
+            write(small, LinkFrame.Kind.REMOVED, 0);
         }
         if (hasMore) {
             enterSmallLine();
@@ -157,10 +157,10 @@ final class Contact {
     }
 
     private void lineUp() {
-        Lane next = outflow.nextLane();
-        if (next == Lane.SMALL) {
+        LinkLane next = outflow.nextLane();
+        if (next == LinkLane.SMALL) {
             enterSmallLine();
-        } else if (next == Lane.BULK && !isInBulkLine) {
+        } else if (next == LinkLane.BULK && !isInBulkLine) {
             isInBulkLine = true;
             session.enterBulkLine(this);
         }

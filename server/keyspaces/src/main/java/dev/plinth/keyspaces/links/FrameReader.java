@@ -18,14 +18,14 @@ final class FrameReader {
          * @param frame only valid during the call
          * @param message null unless this kind of frame has one
          */
-        void handle(Frame frame, @Nullable Message message) throws StreamFormatException;
+        void handle(LinkFrame frame, @Nullable Message message) throws StreamFormatException;
     }
 
-    private static final Frame.Kind[] KINDS = Frame.Kind.values();
-    private static final int NUMBERS = Frame.HEADER_BYTES / Long.BYTES;
+    private static final LinkFrame.Kind[] KINDS = LinkFrame.Kind.values();
+    private static final int NUMBERS = LinkFrame.HEADER_BYTES / Long.BYTES;
 
     private final SplitFieldReader fields = new SplitFieldReader(StreamDecoder.FRAME_BYTES_MAX);
-    private final Frame frame = new Frame();
+    private final LinkFrame frame = new LinkFrame();
     private final Handler handler;
     private int numbersRead;
 
@@ -56,18 +56,18 @@ final class FrameReader {
     }
 
     private boolean hasMessage() {
-        return frame.kind == Frame.Kind.MESSAGE || frame.kind == Frame.Kind.DATA;
+        return frame.kind == LinkFrame.Kind.MESSAGE || frame.kind == LinkFrame.Kind.DATA;
     }
 
     private void take(long number) throws StreamFormatException {
         switch (numbersRead++) {
             case 0 -> {
-                int kind = (int) (number >>> Frame.SEQUENCE_BITS);
+                int kind = (int) (number >>> LinkFrame.SEQUENCE_BITS);
                 if (kind >= KINDS.length) {
                     throw new StreamFormatException("unknown kind of frame " + kind);
                 }
                 frame.kind = KINDS[kind];
-                frame.sequence = number & ((1L << Frame.SEQUENCE_BITS) - 1);
+                frame.sequence = number & ((1L << LinkFrame.SEQUENCE_BITS) - 1);
             }
             case 1 -> frame.clusterId = number;
             case 2 -> {

@@ -13,17 +13,17 @@ final class FrameWriter {
     private static final int FIRST_BYTES = 512;
     private static final int BURST_BYTES = 32 << 10;
 
-    private final Wire wire;
+    private final LinkWire wire;
     private final StreamEncoder encoder = StreamKind.MESSAGE.newEncoder(FORM);
     private @Nullable ByteBuf burst;
 
-    FrameWriter(Wire wire) {
+    FrameWriter(LinkWire wire) {
         this.wire = wire;
     }
 
     /** The size of a message's frame. */
     static int size(Message message) {
-        return Frame.HEADER_BYTES + message.encodedSize(FORM);
+        return LinkFrame.HEADER_BYTES + message.encodedSize(FORM);
     }
 
     boolean isWritable() {
@@ -31,15 +31,15 @@ final class FrameWriter {
     }
 
     /** Writes a frame without a message. */
-    void write(Frame.Kind kind, long clusterId, int senderRun, int receiverRun, long value) {
-        begin(Frame.HEADER_BYTES, kind, 0, clusterId, senderRun, receiverRun).writeLong(value);
+    void write(LinkFrame.Kind kind, long clusterId, int senderRun, int receiverRun, long value) {
+        begin(LinkFrame.HEADER_BYTES, kind, 0, clusterId, senderRun, receiverRun).writeLong(value);
     }
 
     /**
      * @param size from {@link #size}
      */
     void write(
-            Frame.Kind kind,
+            LinkFrame.Kind kind,
             long sequence,
             long clusterId,
             int senderRun,
@@ -53,13 +53,13 @@ final class FrameWriter {
     @SuppressWarnings("EnumOrdinal") // see Kind
     private ByteBuf begin(
             int size,
-            Frame.Kind kind,
+            LinkFrame.Kind kind,
             long sequence,
             long clusterId,
             int senderRun,
             int receiverRun) {
         return room(size)
-                .writeLong((long) kind.ordinal() << Frame.SEQUENCE_BITS | sequence)
+                .writeLong((long) kind.ordinal() << LinkFrame.SEQUENCE_BITS | sequence)
                 .writeLong(clusterId)
                 .writeInt(senderRun)
                 .writeInt(receiverRun);

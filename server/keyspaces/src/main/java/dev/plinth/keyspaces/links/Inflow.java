@@ -23,7 +23,7 @@ final class Inflow {
 
     private final MessageReceiver receiver;
     private final Predicate<Message> gate;
-    private final SharedBytes.Share share;
+    private final LinkBufferLimit.Share share;
     private final Runnable reportDue;
 
     /** These all came over one lane, since the missing one is the next on the other. */
@@ -42,7 +42,7 @@ final class Inflow {
     Inflow(
             MessageReceiver receiver,
             Predicate<Message> gate,
-            SharedBytes.Share share,
+            LinkBufferLimit.Share share,
             Runnable reportDue) {
         this.receiver = receiver;
         this.gate = gate;

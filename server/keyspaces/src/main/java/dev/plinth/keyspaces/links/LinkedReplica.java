@@ -35,7 +35,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     private final MessageReceiver receiver;
     private final MessageFilter gate;
     private final Snapshots snapshots;
-    private final SharedBytes.Share untaken;
+    private final LinkBufferLimit.Share untaken;
 
     /** Few, and looking one up in a map would box its ID for each message. */
     private volatile Contact[] contacts = {};
@@ -80,7 +80,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
         return receiver;
     }
 
-    SharedBytes.Share untaken() {
+    LinkBufferLimit.Share untaken() {
         return untaken;
     }
 

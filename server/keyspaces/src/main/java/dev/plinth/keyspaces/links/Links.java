@@ -30,7 +30,7 @@ public final class Links {
      */
     public record Environment(
             Supplier<ClusterView> members,
-            Dialer dialer,
+            LinkDialer dialer,
             Executor thread,
             Clock clock,
             RandomGenerator random,
@@ -60,11 +60,11 @@ public final class Links {
     private final Environment environment;
     private final long tickNanos;
     private final Ticks ticks;
-    private final SharedBytes queued;
-    private final SharedBytes untaken;
+    private final LinkBufferLimit queued;
+    private final LinkBufferLimit untaken;
     private final AtomicInteger runs;
     private final Map<Long, LinkedReplica> replicas = new LinkedHashMap<>();
-    private final Map<Long, Link> links = new LinkedHashMap<>();
+    private final Map<Long, MemberLink> links = new LinkedHashMap<>();
     private @Nullable ClusterView followed;
     private volatile LongConsumer onRequest = _ -> {};
     private volatile LongPredicate isCold = _ -> false;
@@ -80,8 +80,8 @@ public final class Links {
         long election = settings.electionNanos() / tickNanos;
         long second = SECOND_NANOS / tickNanos;
         this.ticks = new Ticks(second, election, Math.max(5 * second, 2 * election));
-        this.queued = new SharedBytes(settings.bytesMax());
-        this.untaken = new SharedBytes(settings.bytesMax());
+        this.queued = new LinkBufferLimit(settings.bytesMax());
+        this.untaken = new LinkBufferLimit(settings.bytesMax());
         this.runs = new AtomicInteger(environment.random().nextInt());
     }
 
@@ -132,17 +132,17 @@ public final class Links {
             return;
         }
         followMembers();
-        links.values().forEach(Link::tick);
-        links.values().removeIf(Link::isUnused);
+        links.values().forEach(MemberLink::tick);
+        links.values().removeIf(MemberLink::isUnused);
     }
 
     /**
-     * Takes a connection that another member has dialed. Call {@link Connection#opened} next. A
+     * Takes a connection that another member has dialed. Call {@link LinkConnection#opened} next. A
      * member that this one does not know yet is welcome, because it may lead keyspaces already.
      *
      * @return null if it is refused
      */
-    public @Nullable Connection accept(long memberId, long sessionId, Lane lane) {
+    public @Nullable LinkConnection accept(long memberId, long sessionId, LinkLane lane) {
         ClusterView members = environment.members().get();
         boolean isOneTooMany =
                 !links.containsKey(memberId)
@@ -179,8 +179,8 @@ public final class Links {
         followed = null;
     }
 
-    private Link link(long memberId) {
-        return links.computeIfAbsent(memberId, id -> new Link(this, id, environment.log()));
+    private MemberLink link(long memberId) {
+        return links.computeIfAbsent(memberId, id -> new MemberLink(this, id, environment.log()));
     }
 
     private void followMembers() {
@@ -190,7 +190,7 @@ public final class Links {
         }
         followed = members;
         for (long id : members.removed()) {
-            Link gone = links.remove(id);
+            MemberLink gone = links.remove(id);
             if (gone != null) {
                 gone.close("the member was removed");
             }
@@ -236,9 +236,9 @@ public final class Links {
         }
     }
 
-    private void forEachSession(Consumer<Session> action) {
-        for (Link link : links.values()) {
-            Session session = link.session();
+    private void forEachSession(Consumer<LinkSession> action) {
+        for (MemberLink link : links.values()) {
+            LinkSession session = link.session();
             if (session != null) {
                 action.accept(session);
             }
@@ -271,7 +271,7 @@ public final class Links {
         return localId;
     }
 
-    Dialer dialer() {
+    LinkDialer dialer() {
         return environment.dialer();
     }
 
@@ -283,11 +283,11 @@ public final class Links {
         return ticks;
     }
 
-    SharedBytes queued() {
+    LinkBufferLimit queued() {
         return queued;
     }
 
-    SharedBytes untaken() {
+    LinkBufferLimit untaken() {
         return untaken;
     }
 }

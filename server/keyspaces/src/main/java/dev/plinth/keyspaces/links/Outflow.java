@@ -29,7 +29,7 @@ final class Outflow {
     private final long clusterId;
     private final int localRun;
     private final int remoteRun;
-    private final SharedBytes.Share share;
+    private final LinkBufferLimit.Share share;
 
     // Guarded by this.
     private final MessageQueue urgent;
@@ -43,7 +43,7 @@ final class Outflow {
     private long takenBytes;
     private long earnedBytes;
 
-    Outflow(long clusterId, int localRun, int remoteRun, SharedBytes.Share share, Clock clock) {
+    Outflow(long clusterId, int localRun, int remoteRun, LinkBufferLimit.Share share, Clock clock) {
         this.clusterId = clusterId;
         this.localRun = localRun;
         this.remoteRun = remoteRun;
@@ -86,7 +86,7 @@ final class Outflow {
     }
 
     /** The lane for the next data; null if there is none, or if it must wait. */
-    @Nullable Lane nextLane() {
+    @Nullable LinkLane nextLane() {
         long underWay = sentBytes - takenBytes;
         if (head == null && underWay < WINDOW_BYTES) {
             Message next = pollData();
@@ -96,7 +96,7 @@ final class Outflow {
         if (head == null) {
             return null;
         }
-        return headBytes <= SMALL_BYTES && underWay <= LIGHT_BYTES ? Lane.SMALL : Lane.BULK;
+        return headBytes <= SMALL_BYTES && underWay <= LIGHT_BYTES ? LinkLane.SMALL : LinkLane.BULK;
     }
 
     /** Takes a turn at the small lane. Returns whether there may be more for it. */
@@ -106,9 +106,9 @@ final class Outflow {
             Message message = pollUrgent();
             if (message != null) {
                 int size = FrameWriter.size(message);
-                out.write(Frame.Kind.MESSAGE, 0, clusterId, localRun, remoteRun, message, size);
+                out.write(LinkFrame.Kind.MESSAGE, 0, clusterId, localRun, remoteRun, message, size);
                 left -= size;
-            } else if (nextLane() == Lane.SMALL) {
+            } else if (nextLane() == LinkLane.SMALL) {
                 left -= writeHead(out);
             } else {
                 return false;
@@ -120,7 +120,7 @@ final class Outflow {
     /** Takes a turn at the bulk lane. A large message has to save up over several turns. */
     void writeBulk(FrameWriter out) {
         earnedBytes += BULK_TURN_BYTES;
-        while (nextLane() == Lane.BULK) {
+        while (nextLane() == LinkLane.BULK) {
             if (headBytes > earnedBytes) {
                 return;
             }
@@ -132,7 +132,14 @@ final class Outflow {
     private int writeHead(FrameWriter out) {
         Message message = Objects.requireNonNull(head);
         head = null;
-        out.write(Frame.Kind.DATA, sequence++, clusterId, localRun, remoteRun, message, headBytes);
+        out.write(
+                LinkFrame.Kind.DATA,
+                sequence++,
+                clusterId,
+                localRun,
+                remoteRun,
+                message,
+                headBytes);
         sentBytes += headBytes;
         return headBytes;
     }

@@ -1,8 +1,8 @@
 package dev.plinth.keyspaces.local;
 
+import dev.plinth.keyspaces.catalog.AccessPolicy;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.catalog.Policy;
 import java.nio.file.Path;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +31,7 @@ public interface KeyspaceControl {
     CompletionStage<Void> update(String name, Address before, Address after, long quotaBytes);
 
     /** Changes the policy. That needs all members, unless older ones are refused already. */
-    CompletionStage<Void> decide(Policy.Decision decision);
+    CompletionStage<Void> decide(AccessPolicy.Decision decision);
 
     CompletionStage<Void> delete(long clusterId, long keepMillis);
 

@@ -29,7 +29,7 @@ public record KeyspaceObstacles(
     public record Found(String reason, String text) {}
 
     /** Those that keep clients from reaching the replica. */
-    public List<Found> atEntrance(long clusterId, Address address) {
+    public List<Found> atFrontend(long clusterId, Address address) {
         List<Found> found = new ArrayList<>();
         String closed = address.port() == 0 ? null : portTrouble.apply(address.port());
         if (closed != null) {
@@ -42,7 +42,7 @@ public record KeyspaceObstacles(
                                     + closed
                                     + "; it keeps trying"));
         }
-        String hold = local.holdOn(address);
+        String hold = local.fenceOn(address);
         if (hold != null) {
             found.add(new Found("unconfirmed", hold));
         }

@@ -21,7 +21,7 @@ public interface LocalKeyspaces {
     }
 
     /** Which part of an address waits for which members, for an operator; null if none does. */
-    default @Nullable String holdOn(Address address) {
+    default @Nullable String fenceOn(Address address) {
         return null;
     }
 

@@ -265,7 +265,7 @@ public final class KeyspaceMetrics {
         Store store = Store.of(keyspaces, keyspace.clusterId());
         List<String> reasons = new ArrayList<>();
         obstacles
-                .atEntrance(keyspace.clusterId(), keyspace.address())
+                .atFrontend(keyspace.clusterId(), keyspace.address())
                 .forEach(found -> reasons.add(found.reason()));
         if (store == null) {
             reasons.add(keyspace.isMissing() ? Keyspace.MISSING : "not-running");

@@ -83,7 +83,7 @@ public final class KeyspacePages implements MetricsHttp.Screen {
         // The replica does not know what keeps its clients from reaching it.
         List<KeyspaceObstacles.Found> outside =
                 route == HttpRoute.HEALTH || route == HttpRoute.READYZ
-                        ? obstacles.atEntrance(keyspace.clusterId(), keyspace.address())
+                        ? obstacles.atFrontend(keyspace.clusterId(), keyspace.address())
                         : List.of();
         if (!outside.isEmpty()) {
             trouble = outside.getFirst().text();

@@ -58,9 +58,9 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                     .withPopulate(false)
                     .withLockTimeout(Duration.ZERO);
 
-    private final ReplicaSurroundings shared;
+    private final ReplicaContext shared;
     private final Surroundings main;
-    private final Trash trash;
+    private final IncrementalDeleter deleter;
     private final Runnable stopThreads;
     private final ReplicaFolders folders;
     private final WarningLimit warnings;
@@ -89,7 +89,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                         main.around().clock());
         MemberReplicas replicas =
                 new MemberReplicas(
-                        new ReplicaSurroundings(
+                        new ReplicaContext(
                                 main.around(),
                                 main.membership()::view,
                                 network,
@@ -110,18 +110,18 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
      *
      * @param stopThreads runs when this is closed
      */
-    public MemberReplicas(ReplicaSurroundings shared, Runnable stopThreads) throws StartException {
+    public MemberReplicas(ReplicaContext shared, Runnable stopThreads) throws StartException {
         this.shared = shared;
         Surroundings own = shared.main();
-        Trash made =
-                Trash.on(
+        IncrementalDeleter made =
+                IncrementalDeleter.on(
                         shared.threads(),
                         own.disk(),
                         ReplicaFolders.parents(own.dir()),
                         own.clock(),
                         own.log());
-        this.trash = made;
-        Disk disk = new TrashingDisk(own.disk(), () -> made);
+        this.deleter = made;
+        Disk disk = new IncrementalDeletionDisk(own.disk(), () -> made);
         this.main =
                 new Surroundings(
                         own.config(), own.dir(), disk, own.clock(), own.metrics(), own.log());
@@ -147,8 +147,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         others.watchDiskWith(watchdog::complaint);
     }
 
-    public Trash trash() {
-        return trash;
+    public IncrementalDeleter deleter() {
+        return deleter;
     }
 
     /** Call this when the main store's cluster version may have changed. One thread. */
@@ -163,7 +163,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     @Override
     public void found(Keyspace keyspace, long replicaId, @Nullable Path snapshot)
             throws StartException {
-        FirstFiles files = firstFiles(keyspace, replicaId);
+        InitialFiles files = firstFiles(keyspace, replicaId);
         ClusterMember founder =
                 new ClusterMember(
                         replicaId,
@@ -189,7 +189,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                         shared.engines().totalBytes(Kind.SETTINGS),
                                         shared.engines().totalBytes(Kind.LEASES),
                                         shared.engines().totalBytes(Kind.INDEX)),
-                                new GentleDisk(main.disk(), main.clock(), LockSupport::parkNanos));
+                                new ThrottledDisk(
+                                        main.disk(), main.clock(), LockSupport::parkNanos));
                     }
                 });
     }
@@ -208,8 +209,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         create(keyspace, replicaId, firstFiles(keyspace, replicaId)::joining);
     }
 
-    private FirstFiles firstFiles(Keyspace keyspace, long replicaId) {
-        return new FirstFiles(
+    private InitialFiles firstFiles(Keyspace keyspace, long replicaId) {
+        return new InitialFiles(
                 main.disk(),
                 main.clock(),
                 shared.engines().options().wal(),
@@ -280,7 +281,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         if (shared.engines().lacksRoom(clusterId)) {
             throw new StartException(RunningReplica.NO_ROOM);
         }
-        ReplicaLife life = new ReplicaLife(keyspace.name(), main, warnings, onChange);
+        ReplicaLifecycle life = new ReplicaLifecycle(keyspace.name(), main, warnings, onChange);
         RunningParts parts = new RunningParts(life.log());
         take(keyspace);
         parts.onClose(
@@ -310,7 +311,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         }
     }
 
-    private RunningReplica start(Keyspace keyspace, ReplicaLife life, RunningParts parts)
+    private RunningReplica start(Keyspace keyspace, ReplicaLifecycle life, RunningParts parts)
             throws IOException, StartException {
         Path data = directory(keyspace);
         long id =
@@ -425,7 +426,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     @Override
     public void close() {
         running.values().forEach(Replica::close);
-        trash.close();
+        deleter.close();
         stopThreads.run();
     }
 }

@@ -20,7 +20,7 @@ record ReplicaHost(
         ConnectedMember member,
         ReplicaNetwork.Attachment network,
         Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>> calls,
-        ReplicaLife life)
+        ReplicaLifecycle life)
         implements RunningMember {
     @Override
     public ServiceContext services() {

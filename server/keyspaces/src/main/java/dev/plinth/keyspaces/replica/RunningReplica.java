@@ -51,7 +51,7 @@ final class RunningReplica implements Replica {
 
     private static final long DAMAGE_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    private final ReplicaLife life;
+    private final ReplicaLifecycle life;
     private final RunningParts parts;
     private final List<ListenUrl> advertised;
     private final List<ListenUrl> listening;
@@ -99,13 +99,13 @@ final class RunningReplica implements Replica {
      * @param parts already closes the engine. The caller closes it if this fails
      */
     RunningReplica(
-            ReplicaSurroundings shared,
+            ReplicaContext shared,
             SharedWatchdog disk,
             Keyspace keyspace,
             Surroundings around,
             StorePolicy policy,
             Engine engine,
-            ReplicaLife life,
+            ReplicaLifecycle life,
             RunningParts parts)
             throws StartException {
         this.life = life;

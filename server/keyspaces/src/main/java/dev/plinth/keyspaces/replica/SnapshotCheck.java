@@ -88,7 +88,7 @@ final class SnapshotCheck {
         require((long) indexBytes, indexBytesMax, "keys and revisions");
     }
 
-    private void visit(ReadTransaction read, SchemaBucket name, Consumer<Cursor> visitor) {
+    private void visit(ReadTransaction read, SchemaBucket name, Consumer<Cursor> clientInfo) {
         Bucket bucket = read.root().bucket(name.nameBytes());
         if (bucket == null) {
             return;
@@ -98,7 +98,7 @@ final class SnapshotCheck {
             if (cursor.isBucket()) {
                 throw new IllegalArgumentException("one of its buckets contains a bucket");
             }
-            visitor.accept(cursor);
+            clientInfo.accept(cursor);
             // The check itself keeps the names of the roles.
             requireSettings(auth.bytes());
         }

@@ -2,11 +2,11 @@ package dev.plinth.keyspaces.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.keyspaces.catalog.AccessPolicy;
+import dev.plinth.keyspaces.catalog.AccessPolicy.Decision;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.catalog.Policy;
-import dev.plinth.keyspaces.catalog.Policy.Decision;
 import dev.plinth.server.diagnostics.Diagnosis;
 import java.util.List;
 import java.util.Map;
@@ -33,8 +33,8 @@ class AccessFindingsTest {
         Catalog opened = new Catalog(List.of(), clients(0, "admin"), Set.of(), clients(0, "shop"));
         assertThat(opened.access().guardsMain()).isFalse();
         assertThat(texts(opened)).singleElement().asString().endsWith("although it lists admin");
-        assertThat(texts(opened.with(Policy.NONE.after(Decision.ADMIT_LISTED)))).isEmpty();
-        assertThat(texts(opened.with(Policy.NONE.after(Decision.ADMIT_ALL)))).isEmpty();
+        assertThat(texts(opened.with(AccessPolicy.NONE.after(Decision.ADMIT_LISTED)))).isEmpty();
+        assertThat(texts(opened.with(AccessPolicy.NONE.after(Decision.ADMIT_ALL)))).isEmpty();
         assertThat(texts(Catalog.EMPTY)).isEmpty();
     }
 
@@ -51,7 +51,9 @@ class AccessFindingsTest {
                 .singleElement()
                 .asString()
                 .endsWith("m3 is an etcd");
-        assertThat(texts(named.with(Policy.NONE.after(Decision.ALLOW_OLDER_MEMBERS)))).hasSize(1);
-        assertThat(texts(named.with(Policy.NONE.after(Decision.REFUSE_OLDER_MEMBERS)))).isEmpty();
+        assertThat(texts(named.with(AccessPolicy.NONE.after(Decision.ALLOW_OLDER_MEMBERS))))
+                .hasSize(1);
+        assertThat(texts(named.with(AccessPolicy.NONE.after(Decision.REFUSE_OLDER_MEMBERS))))
+                .isEmpty();
     }
 }

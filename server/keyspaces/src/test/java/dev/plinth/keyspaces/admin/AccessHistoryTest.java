@@ -3,19 +3,19 @@ package dev.plinth.keyspaces.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.keyspaces.catalog.AccessPolicy;
+import dev.plinth.keyspaces.catalog.AccessPolicy.Decision;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.CatalogChange;
 import dev.plinth.keyspaces.catalog.CatalogStore;
-import dev.plinth.keyspaces.catalog.Change;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Keyspace.State;
 import dev.plinth.keyspaces.catalog.MemoryRows;
-import dev.plinth.keyspaces.catalog.Policy;
-import dev.plinth.keyspaces.catalog.Policy.Decision;
-import dev.plinth.keyspaces.entrance.Choice;
-import dev.plinth.keyspaces.entrance.Rules;
-import dev.plinth.keyspaces.entrance.Visitor;
-import dev.plinth.keyspaces.keeper.Events;
+import dev.plinth.keyspaces.controller.ControllerEvents;
+import dev.plinth.keyspaces.routing.ClientInfo;
+import dev.plinth.keyspaces.routing.RoutingDecision;
+import dev.plinth.keyspaces.routing.RoutingRules;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.result.RefusedException;
@@ -116,7 +116,7 @@ class AccessHistoryTest {
                             rows,
                             1,
                             () -> new ClusterView(members, Set.of(), null, null),
-                            new Events());
+                            new ControllerEvents());
             opened.load();
             return opened;
         }
@@ -148,29 +148,31 @@ class AccessHistoryTest {
             if (kind == 0) {
                 Address names = new Address(0, List.of(), some(CLIENTS));
                 if (now.keyspaces().stream().noneMatch(each -> shadows(names, each.address()))) {
-                    apply(new Change.Update(Catalog.MAIN, now.main(), names, 0));
+                    apply(new CatalogChange.Update(Catalog.MAIN, now.main(), names, 0));
                 }
                 return false;
             }
             if (kind == 1) {
                 Decision decision = pick(List.of(Decision.values()));
                 if (!hasOldMember || !decision.restricts()) {
-                    apply(new Change.Decide(decision));
+                    apply(new CatalogChange.Decide(decision));
                 }
                 return !decision.restricts();
             }
             if (kind == 2 && any != null && !shadows(now.main(), any.address())) {
-                apply(new Change.Undelete(any.clusterId()));
+                apply(new CatalogChange.Undelete(any.clusterId()));
                 return any.address().clientNames().isEmpty();
             }
             if (live == null) {
                 Address address = address();
-                apply(new Change.Create(name, ++lastId, address, 0, members.firstKey(), 0, 0));
+                apply(
+                        new CatalogChange.Create(
+                                name, ++lastId, address, 0, members.firstKey(), 0, 0));
                 return address.clientNames().isEmpty();
             }
             if (kind == 3) {
                 apply(
-                        new Change.Create(
+                        new CatalogChange.Create(
                                 name,
                                 ++lastId,
                                 Address.NONE,
@@ -181,7 +183,7 @@ class AccessHistoryTest {
                 return false;
             }
             if (kind < 6) {
-                apply(new Change.Delete(live.clusterId(), 1, false));
+                apply(new CatalogChange.Delete(live.clusterId(), 1, false));
                 return false;
             }
             Address address = address();
@@ -191,7 +193,7 @@ class AccessHistoryTest {
                                 now, admitsAll ? List.of(Decision.ADMIT_ALL) : List.of(), List.of())
                         .checkKeyspace(live, address);
             }
-            apply(new Change.Update(name, live.address(), address, 0));
+            apply(new CatalogChange.Update(name, live.address(), address, 0));
             return admitsAll && address.clientNames().isEmpty();
         }
 
@@ -227,7 +229,7 @@ class AccessHistoryTest {
                 case 2 -> hasOldMember &= random.nextInt(4) > 0;
                 case 3, 4 -> {
                     if (!hasOldMember && now.access().awaitsUpgrade()) {
-                        apply(new Change.Decide(Decision.REFUSE_OLDER_MEMBERS));
+                        apply(new CatalogChange.Decide(Decision.REFUSE_OLDER_MEMBERS));
                     }
                 }
                 case 5 -> {
@@ -248,26 +250,26 @@ class AccessHistoryTest {
             if (keyspace.state() == State.CREATING) {
                 apply(
                         random.nextInt(4) == 0
-                                ? new Change.Delete(id, 1, true)
-                                : new Change.Activate(id, 0));
+                                ? new CatalogChange.Delete(id, 1, true)
+                                : new CatalogChange.Activate(id, 0));
             } else if (!keyspace.isExpired()) {
-                apply(new Change.Expire(id, keyspace.keepUntilMillis()));
+                apply(new CatalogChange.Expire(id, keyspace.keepUntilMillis()));
             } else if (bug == Bug.RELEASES_EVERY_RECORD
                     || !store.catalog().access().needsRecordOf(keyspace)) {
                 Catalog before = store.catalog();
-                apply(new Change.Release(id, members.firstKey()));
+                apply(new CatalogChange.Release(id, members.firstKey()));
                 releases++;
                 for (String client : CLIENTS) {
-                    Visitor visitor = new Visitor(0, "", client, false);
-                    String after = store(rules(store.catalog()).choose(visitor));
+                    ClientInfo clientInfo = new ClientInfo(0, "", client, false);
+                    String after = store(rules(store.catalog()).choose(clientInfo));
                     check(
-                            after == null || after.equals(store(rules(before).choose(visitor))),
+                            after == null || after.equals(store(rules(before).choose(clientInfo))),
                             client + " has moved to " + after);
                 }
             }
         }
 
-        private void apply(Change change) throws RefusedException {
+        private void apply(CatalogChange change) throws RefusedException {
             store.apply(store.encode(change));
             steps.add(change);
         }
@@ -280,7 +282,7 @@ class AccessHistoryTest {
 
         private void checkCommand(Catalog before, boolean asksToOpen) {
             Catalog after = store.catalog();
-            List<String> said = Gains.between(before, after);
+            List<String> said = AccessGains.between(before, after);
             Set<Access> gained = gained(before, after);
             gains += gained.size();
             for (Access access : gained) {
@@ -295,7 +297,7 @@ class AccessHistoryTest {
                         isStranger
                                 && said.stream()
                                         .anyMatch(line ->
-                                                line.startsWith(Gains.STRANGERS)
+                                                line.startsWith(AccessGains.STRANGERS)
                                                         && isOf(line, access));
                 check(isNamed || isCovered, access + " is missing in " + said);
                 check(
@@ -308,7 +310,7 @@ class AccessHistoryTest {
             Access mainForAll = new Access(STRANGER, Catalog.MAIN);
             check(
                     steps.isEmpty()
-                            || steps.getLast() instanceof Change.Decide
+                            || steps.getLast() instanceof CatalogChange.Decide
                             || !(gained.contains(mainForAll)
                                     || gainedAtOldMember(before).contains(mainForAll)),
                     "a change of names has opened the main store");
@@ -321,8 +323,8 @@ class AccessHistoryTest {
 
         /** An operator who opens the main store, or allows older members, has accepted the rest. */
         private Set<Access> gainedAtOldMember(Catalog before) {
-            return hasOldMember && before.policy().equals(Policy.NONE)
-                    ? gained(before, store.catalog().with(Policy.NONE))
+            return hasOldMember && before.policy().equals(AccessPolicy.NONE)
+                    ? gained(before, store.catalog().with(AccessPolicy.NONE))
                     : Set.of();
         }
 
@@ -333,14 +335,15 @@ class AccessHistoryTest {
         }
 
         private Set<Access> admitted(Catalog catalog) {
-            Rules rules = rules(catalog);
+            RoutingRules rules = rules(catalog);
             Set<Access> all = new HashSet<>();
             List<String> clients = new ArrayList<>(CLIENTS);
             clients.add(STRANGER);
             for (String client : clients) {
                 for (int port = 0; port < PORTS; port++) {
                     for (String host : port == 0 ? HOSTS : List.of("")) {
-                        String store = store(rules.choose(new Visitor(port, host, client, false)));
+                        String store =
+                                store(rules.choose(new ClientInfo(port, host, client, false)));
                         if (store != null) {
                             all.add(new Access(client, store));
                         }
@@ -350,17 +353,18 @@ class AccessHistoryTest {
             return all;
         }
 
-        private Rules rules(Catalog catalog) {
-            return new Rules(
-                    bug == Bug.IGNORES_THE_POLICY ? catalog.with(Policy.NONE) : catalog, List.of());
+        private RoutingRules rules(Catalog catalog) {
+            return new RoutingRules(
+                    bug == Bug.IGNORES_THE_POLICY ? catalog.with(AccessPolicy.NONE) : catalog,
+                    List.of());
         }
 
-        private static @Nullable String store(Choice choice) {
+        private static @Nullable String store(RoutingDecision choice) {
             return switch (choice) {
-                case Choice.Main _ -> Catalog.MAIN;
-                case Choice.To(Keyspace keyspace) ->
+                case RoutingDecision.Main _ -> Catalog.MAIN;
+                case RoutingDecision.To(Keyspace keyspace) ->
                         keyspace.state() == State.DELETED ? null : keyspace.name();
-                case Choice.Refused _ -> null;
+                case RoutingDecision.Refused _ -> null;
             };
         }
 

@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import dev.plinth.keyspaces.catalog.AccessPolicy;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.catalog.Policy;
-import dev.plinth.keyspaces.entrance.Choice;
-import dev.plinth.keyspaces.entrance.Rules;
-import dev.plinth.keyspaces.entrance.Visitor;
+import dev.plinth.keyspaces.routing.ClientInfo;
+import dev.plinth.keyspaces.routing.RoutingDecision;
+import dev.plinth.keyspaces.routing.RoutingRules;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.state.result.RefusedException;
 import io.netty.channel.unix.DomainSocketAddress;
@@ -37,31 +37,34 @@ class LockoutRulesTest {
 
     /** The caller connects to {@code db.example}, and the others without a server name. */
     private static LockoutRules rules(Catalog now, String caller, String... others) {
-        List<Doors.Names> connected =
+        List<ClientListeners.Names> connected =
                 Stream.concat(
-                                Stream.of(new Doors.Names("db.example", caller)),
-                                Stream.of(others).map(name -> new Doors.Names("", name)))
+                                Stream.of(new ClientListeners.Names("db.example", caller)),
+                                Stream.of(others).map(name -> new ClientListeners.Names("", name)))
                         .toList();
-        Doors doors =
-                (Doors)
+        ClientListeners listeners =
+                (ClientListeners)
                         Proxy.newProxyInstance(
-                                Doors.class.getClassLoader(),
-                                new Class<?>[] {Doors.class},
+                                ClientListeners.class.getClassLoader(),
+                                new Class<?>[] {ClientListeners.class},
                                 (_, _, arguments) -> lockedOut(connected, (Catalog) arguments[0]));
         return new LockoutRules(
                 now,
                 Set.of("", "localhost"),
-                doors,
+                listeners,
                 new Origin("127.0.0.1", 1, caller),
                 List.of("db.example"));
     }
 
-    private static List<Doors.Names> lockedOut(List<Doors.Names> connected, Catalog next) {
-        Rules rules = new Rules(next, List.of());
+    private static List<ClientListeners.Names> lockedOut(
+            List<ClientListeners.Names> connected, Catalog next) {
+        RoutingRules rules = new RoutingRules(next, List.of());
         return connected.stream()
                 .filter(names ->
-                        !rules.choose(new Visitor(0, names.serverName(), names.clientName(), false))
-                                .equals(Choice.MAIN))
+                        !rules.choose(
+                                        new ClientInfo(
+                                                0, names.serverName(), names.clientName(), false))
+                                .equals(RoutingDecision.MAIN))
                 .toList();
     }
 
@@ -131,22 +134,23 @@ class LockoutRulesTest {
         Origin socket = Origin.of(new DomainSocketAddress("own.sock"), "");
         LockoutRules local =
                 new LockoutRules(
-                        Catalog.EMPTY, plain.memberHosts(), plain.doors(), socket, List.of(""));
+                        Catalog.EMPTY, plain.memberHosts(), plain.listeners(), socket, List.of(""));
         assertThat(local.ofKeyspace(SHOP).narrows()).isTrue();
         assertThat(
-                        new Rules(Catalog.EMPTY.with(SHOP), List.of())
-                                .choose(new Visitor(0, "", "", true)))
-                .isEqualTo(Choice.MAIN);
+                        new RoutingRules(Catalog.EMPTY.with(SHOP), List.of())
+                                .choose(new ClientInfo(0, "", "", true)))
+                .isEqualTo(RoutingDecision.MAIN);
     }
 
     @Test
     void closingTheMainStoreSucceedsOnceItListsTheCaller() throws RefusedException {
-        Catalog closed = Catalog.EMPTY.with(Policy.NONE.after(Policy.Decision.ADMIT_LISTED));
+        Catalog closed =
+                Catalog.EMPTY.with(AccessPolicy.NONE.after(AccessPolicy.Decision.ADMIT_LISTED));
         Catalog listed =
                 following(refusal(() -> rules(Catalog.EMPTY, "admin").ofMain(closed)), closed);
         MainAccess access = rules(Catalog.EMPTY, "admin", "kube").ofMain(listed);
         assertThat(access.narrows()).isTrue();
-        assertThat(access.shutOut()).containsExactly(new Doors.Names("", "kube"));
+        assertThat(access.shutOut()).containsExactly(new ClientListeners.Names("", "kube"));
     }
 
     @Test

@@ -3,10 +3,10 @@ package dev.plinth.keyspaces.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.keyspaces.catalog.AccessPolicy;
+import dev.plinth.keyspaces.catalog.AccessPolicy.Decision;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
-import dev.plinth.keyspaces.catalog.Policy;
-import dev.plinth.keyspaces.catalog.Policy.Decision;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -31,7 +31,7 @@ class OpeningRulesTest {
                 .hasMessageContaining("second command");
         for (Catalog now : List.of(Catalog.EMPTY, after(Catalog.EMPTY, Decision.ADMIT_LISTED))) {
             assertThat(after(now, Decision.ALLOW_OLDER_MEMBERS).policy().olderMembers())
-                    .isEqualTo(Policy.OlderMembers.ALLOWED);
+                    .isEqualTo(AccessPolicy.OlderMembers.ALLOWED);
         }
     }
 }

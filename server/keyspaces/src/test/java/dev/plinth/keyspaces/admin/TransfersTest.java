@@ -3,7 +3,7 @@ package dev.plinth.keyspaces.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.keyspaces.replica.GentleDisk;
+import dev.plinth.keyspaces.replica.ThrottledDisk;
 import dev.plinth.server.state.snapshot.SavedSnapshot;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
@@ -46,7 +46,7 @@ class TransfersTest {
     void open() {
         transfers =
                 new Transfers(
-                        new GentleDisk(new LinuxDisk(), TestClock.STOPPED, _ -> inPause.run()),
+                        new ThrottledDisk(new LinuxDisk(), TestClock.STOPPED, _ -> inPause.run()),
                         dataDir,
                         TestClock.ofNanos(() -> nanos),
                         new Random(1),

@@ -10,7 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.keyspaces.catalog.Keyspace.State;
-import dev.plinth.keyspaces.keeper.Events;
+import dev.plinth.keyspaces.controller.ControllerEvents;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.result.RefusedException;
@@ -29,8 +29,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CatalogStoreTest {
     private static final long HOME = 77;
     private static final Address SHOP = new Address(2479, List.of("shop.db"), List.of("api"));
-    private static final Change DELETE = new Change.Delete(10, 100, false);
-    private static final Change UNDELETE = new Change.Undelete(10);
+    private static final CatalogChange DELETE = new CatalogChange.Delete(10, 100, false);
+    private static final CatalogChange UNDELETE = new CatalogChange.Undelete(10);
 
     private final TreeMap<Long, ClusterMember> members = new TreeMap<>();
     private final MemoryRows rows = new MemoryRows(Map.of());
@@ -44,7 +44,10 @@ class CatalogStoreTest {
 
     private CatalogStore store(CatalogRows from, long home) {
         return new CatalogStore(
-                from, home, () -> new ClusterView(members, Set.of(), null, null), new Events());
+                from,
+                home,
+                () -> new ClusterView(members, Set.of(), null, null),
+                new ControllerEvents());
     }
 
     @AfterEach
@@ -55,13 +58,13 @@ class CatalogStoreTest {
         assertEquals(store.serial(), again.serial());
     }
 
-    private void apply(Change... changes) throws RefusedException {
-        for (Change change : changes) {
+    private void apply(CatalogChange... changes) throws RefusedException {
+        for (CatalogChange change : changes) {
             store.apply(store.encode(change));
         }
     }
 
-    private void refused(String reason, Change change) {
+    private void refused(String reason, CatalogChange change) {
         Catalog before = store.catalog();
         String message =
                 String.valueOf(
@@ -70,12 +73,12 @@ class CatalogStoreTest {
         assertSame(before, store.catalog());
     }
 
-    private static Change create(String name, long id, Address address) {
-        return new Change.Create(name, id, address, 0, 1, 0, 0);
+    private static CatalogChange create(String name, long id, Address address) {
+        return new CatalogChange.Create(name, id, address, 0, 1, 0, 0);
     }
 
     private void active(String name, long id, Address address) throws RefusedException {
-        apply(create(name, id, address), new Change.Activate(id, 0));
+        apply(create(name, id, address), new CatalogChange.Activate(id, 0));
     }
 
     private Keyspace get(long id) {
@@ -105,7 +108,7 @@ class CatalogStoreTest {
     @Test
     void namesPortsAndServerNamesHaveOneOwner() throws RefusedException {
         active("shop", 10, SHOP);
-        apply(new Change.Update("main", Address.NONE, servers("db"), 0));
+        apply(new CatalogChange.Update("main", Address.NONE, servers("db"), 0));
         refused("own store", create("main", 11, Address.NONE));
         refused("exists already", create("shop", 11, Address.NONE));
         refused("is taken", create("other", 10, Address.NONE));
@@ -116,8 +119,10 @@ class CatalogStoreTest {
         refused("belongs to \"main\"", create("b", 11, servers("db")));
         refused(
                 "belongs to \"shop\"",
-                new Change.Update("main", servers("db"), servers("shop.db"), 0));
-        refused("changed meanwhile", new Change.Update("shop", Address.NONE, Address.NONE, 0));
+                new CatalogChange.Update("main", servers("db"), servers("shop.db"), 0));
+        refused(
+                "changed meanwhile",
+                new CatalogChange.Update("shop", Address.NONE, Address.NONE, 0));
     }
 
     @Test
@@ -125,7 +130,9 @@ class CatalogStoreTest {
         active("shop", 10, SHOP);
         active("events", 11, clients("api"));
         refused("already leads to \"events\"", create("leases", 12, clients("x", "api")));
-        refused("already leads to \"events\"", new Change.Update("shop", SHOP, clients("api"), 0));
+        refused(
+                "already leads to \"events\"",
+                new CatalogChange.Update("shop", SHOP, clients("api"), 0));
     }
 
     @Test
@@ -135,55 +142,58 @@ class CatalogStoreTest {
         }
         refused("1000 keyspaces, which is the limit", create("more", 5000, Address.NONE));
         int before = rows.writes;
-        apply(new Change.Activate(1, 0));
+        apply(new CatalogChange.Activate(1, 0));
         assertEquals(before + 2, rows.writes);
-        apply(new Change.Create("k1", 5000, Address.NONE, 0, 1, 1, 0));
+        apply(new CatalogChange.Create("k1", 5000, Address.NONE, 0, 1, 1, 0));
     }
 
     @Test
-    void seatsOnlyMoveForward() throws RefusedException {
+    void assignmentsOnlyMoveForward() throws RefusedException {
         long second = ReplicaIds.next(2);
-        apply(create("shop", 10, SHOP), new Change.Seat(10, 2, 2), new Change.Seat(10, 2, second));
-        refused("not the latest", new Change.Seat(10, 2, 2));
-        refused("not the latest", new Change.Seat(10, 3, second));
-        refused("no member", new Change.Seat(10, 9, 9));
-        apply(new Change.Leave(3, true), create("shop", 10, SHOP));
-        refused("is leaving", new Change.Seat(10, 3, 3));
-        refused("a learner", new Change.Create("b", 11, Address.NONE, 0, 4, 0, 0));
-        assertEquals(Map.of(1L, 1L, 2L, second), get(10).seats());
+        apply(
+                create("shop", 10, SHOP),
+                new CatalogChange.Assign(10, 2, 2),
+                new CatalogChange.Assign(10, 2, second));
+        refused("not the latest", new CatalogChange.Assign(10, 2, 2));
+        refused("not the latest", new CatalogChange.Assign(10, 3, second));
+        refused("no member", new CatalogChange.Assign(10, 9, 9));
+        apply(new CatalogChange.Leave(3, true), create("shop", 10, SHOP));
+        refused("is leaving", new CatalogChange.Assign(10, 3, 3));
+        refused("a learner", new CatalogChange.Create("b", 11, Address.NONE, 0, 4, 0, 0));
+        assertEquals(Map.of(1L, 1L, 2L, second), get(10).assignments());
     }
 
     @Test
     void restoreTakesOverWhenItIsActive() throws RefusedException {
         active("shop", 10, SHOP);
-        apply(new Change.Create("shop", 11, Address.NONE, 0, 2, 10, 500));
-        refused("has not ended", new Change.Create("shop", 12, Address.NONE, 0, 2, 10, 500));
-        apply(new Change.Update("shop", SHOP, servers("shop.db"), 9));
+        apply(new CatalogChange.Create("shop", 11, Address.NONE, 0, 2, 10, 500));
+        refused("has not ended", new CatalogChange.Create("shop", 12, Address.NONE, 0, 2, 10, 500));
+        apply(new CatalogChange.Update("shop", SHOP, servers("shop.db"), 9));
         assertEquals(get(10), store.catalog().byName("shop"));
-        apply(new Change.Activate(11, 1000), new Change.Activate(11, 2000));
+        apply(new CatalogChange.Activate(11, 1000), new CatalogChange.Activate(11, 2000));
         assertEquals(get(11), store.catalog().byName("shop"));
         assertEquals(
                 List.of(servers("shop.db"), 9L), List.of(get(11).address(), get(11).quotaBytes()));
         assertEquals(
                 List.of(State.DELETED, 1500L), List.of(get(10).state(), get(10).keepUntilMillis()));
-        refused("has ended", new Change.Delete(11, 1, true));
-        refused("exists already", new Change.Undelete(10));
+        refused("has ended", new CatalogChange.Delete(11, 1, true));
+        refused("exists already", new CatalogChange.Undelete(10));
     }
 
     @Test
     void recordStaysUntilEachMemberHasDeletedItsFiles() throws RefusedException {
         active("shop", 10, SHOP);
-        apply(new Change.Delete(10, 100, false), new Change.Undelete(10));
-        refused("keeps its files", new Change.Expire(10, 100));
-        apply(new Change.Delete(10, 200, false));
-        refused("keeps its files", new Change.Expire(10, 100));
-        refused("keeps its files", new Change.Release(10, 1));
-        apply(new Change.Expire(10, 200), new Change.Delete(10, 900, false));
-        refused("has passed", new Change.Undelete(10));
-        apply(new Change.Release(10, 1), new Change.Release(10, 2));
+        apply(new CatalogChange.Delete(10, 100, false), new CatalogChange.Undelete(10));
+        refused("keeps its files", new CatalogChange.Expire(10, 100));
+        apply(new CatalogChange.Delete(10, 200, false));
+        refused("keeps its files", new CatalogChange.Expire(10, 100));
+        refused("keeps its files", new CatalogChange.Release(10, 1));
+        apply(new CatalogChange.Expire(10, 200), new CatalogChange.Delete(10, 900, false));
+        refused("has passed", new CatalogChange.Undelete(10));
+        apply(new CatalogChange.Release(10, 1), new CatalogChange.Release(10, 2));
         members.remove(4L);
         assertTrue(get(10).isExpired());
-        apply(new Change.Release(10, 3));
+        apply(new CatalogChange.Release(10, 3));
         assertNull(store.get(10));
         assertEquals(new Address(0, List.of("shop.db"), List.of("api")), store.catalog().retired());
         active("again", 11, servers("shop.db"));
@@ -193,9 +203,9 @@ class CatalogStoreTest {
     @Test
     void undeleteNeedsMostOfItsMembers() throws RefusedException {
         active("shop", 10, SHOP);
-        apply(new Change.Seat(10, 2, 2), new Change.Delete(10, 100, false));
+        apply(new CatalogChange.Assign(10, 2, 2), new CatalogChange.Delete(10, 100, false));
         members.remove(2L);
-        refused("only 1 of the 2 members", new Change.Undelete(10));
+        refused("only 1 of the 2 members", new CatalogChange.Undelete(10));
     }
 
     /** Its group would come back without a majority, and block all removals of members. */
@@ -203,11 +213,11 @@ class CatalogStoreTest {
     void undeleteDoesNotCountOnLearners() throws RefusedException {
         active("shop", 10, SHOP);
         apply(
-                new Change.Seat(10, 2, 2),
-                new Change.Seat(10, 4, 4),
-                new Change.Delete(10, 100, false));
+                new CatalogChange.Assign(10, 2, 2),
+                new CatalogChange.Assign(10, 4, 4),
+                new CatalogChange.Delete(10, 100, false));
         members.remove(2L);
-        refused("only 1 of the 2 members", new Change.Undelete(10));
+        refused("only 1 of the 2 members", new CatalogChange.Undelete(10));
     }
 
     /** A deleted keyspace does not follow the promotion. */
@@ -215,21 +225,21 @@ class CatalogStoreTest {
     void undeleteDoesNotCountOnALearnerThatWasPromotedSince() throws RefusedException {
         active("shop", 10, SHOP);
         apply(
-                new Change.Seat(10, 2, 2),
-                new Change.Seat(10, 4, 4),
-                new Change.Delete(10, 100, false));
+                new CatalogChange.Assign(10, 2, 2),
+                new CatalogChange.Assign(10, 4, 4),
+                new CatalogChange.Delete(10, 100, false));
         members.put(4L, new ClusterMember(4, "m4", List.of(), List.of(), false));
-        apply(new Change.Delete(10, 200, false));
+        apply(new CatalogChange.Delete(10, 200, false));
         members.remove(2L);
-        refused("only 1 of the 2 members", new Change.Undelete(10));
+        refused("only 1 of the 2 members", new CatalogChange.Undelete(10));
     }
 
     private void activeOn(long... others) throws RefusedException {
         apply(create("shop", 10, SHOP));
         for (long member : others) {
-            apply(new Change.Seat(10, member, member));
+            apply(new CatalogChange.Assign(10, member, member));
         }
-        apply(new Change.Activate(10, 0));
+        apply(new CatalogChange.Activate(10, 0));
     }
 
     private void join(long id) {
@@ -237,20 +247,23 @@ class CatalogStoreTest {
     }
 
     @Test
-    void undeleteDoesNotCountOnASeatThatHasNoVoteYet() throws RefusedException {
+    void undeleteDoesNotCountOnAnAssignmentThatHasNoVoteYet() throws RefusedException {
         activeOn(2, 3);
         apply(DELETE);
         members.remove(1L);
         join(5);
-        apply(UNDELETE, new Change.Seat(10, 5, 5), DELETE, UNDELETE, DELETE);
+        apply(UNDELETE, new CatalogChange.Assign(10, 5, 5), DELETE, UNDELETE, DELETE);
         members.remove(2L);
         refused("are still in the cluster", UNDELETE);
     }
 
     @Test
     void undeleteDoesNotCountOnAPromotionThatTheGroupHasMissed() throws RefusedException {
-        apply(create("shop", 10, SHOP), new Change.Seat(10, 2, 2), new Change.Seat(10, 4, 4));
-        apply(new Change.Activate(10, 0));
+        apply(
+                create("shop", 10, SHOP),
+                new CatalogChange.Assign(10, 2, 2),
+                new CatalogChange.Assign(10, 4, 4));
+        apply(new CatalogChange.Activate(10, 0));
         join(4);
         apply(DELETE);
         members.remove(2L);
@@ -260,7 +273,7 @@ class CatalogStoreTest {
     @Test
     void undeleteDoesNotCountOnAReplicaThatIsBeingRepaired() throws RefusedException {
         activeOn(2, 3);
-        apply(new Change.Seat(10, 3, ReplicaIds.next(3)), DELETE);
+        apply(new CatalogChange.Assign(10, 3, ReplicaIds.next(3)), DELETE);
         members.remove(2L);
         refused("only 1 of the 3 members", UNDELETE);
     }
@@ -273,7 +286,7 @@ class CatalogStoreTest {
         apply(DELETE);
         members.keySet().removeAll(Set.of(1L, 2L));
         join(6);
-        apply(UNDELETE, new Change.Seat(10, 6, 6), DELETE);
+        apply(UNDELETE, new CatalogChange.Assign(10, 6, 6), DELETE);
         members.remove(3L);
         refused("only 2 of the 5 members", UNDELETE);
     }
@@ -283,15 +296,20 @@ class CatalogStoreTest {
         activeOn(2, 3);
         apply(DELETE);
         members.remove(1L);
-        apply(new Change.Leave(2, true));
+        apply(new CatalogChange.Leave(2, true));
         refused("only 1 of the 3 members", UNDELETE);
-        apply(new Change.Leave(2, false), UNDELETE);
+        apply(new CatalogChange.Leave(2, false), UNDELETE);
     }
 
     @Test
     void undeleteDoesNotCountOnAMemberThatTheGroupMayHaveRemoved() throws RefusedException {
         activeOn(2, 3);
-        apply(new Change.Leave(3, true), DELETE, new Change.Leave(3, false), UNDELETE, DELETE);
+        apply(
+                new CatalogChange.Leave(3, true),
+                DELETE,
+                new CatalogChange.Leave(3, false),
+                UNDELETE,
+                DELETE);
         members.remove(2L);
         refused("only 1 of the 2 members", UNDELETE);
     }
@@ -299,7 +317,7 @@ class CatalogStoreTest {
     @Test
     void withdrawnRemovalNeedsANewConfirmation() throws RefusedException {
         activeOn(2, 3);
-        apply(new Change.Leave(3, true), new Change.Leave(3, false), DELETE);
+        apply(new CatalogChange.Leave(3, true), new CatalogChange.Leave(3, false), DELETE);
         members.remove(2L);
         refused("only 1 of the 2 members", UNDELETE);
     }
@@ -309,45 +327,50 @@ class CatalogStoreTest {
         activeOn(2, 3);
         members.remove(1L);
         join(5);
-        apply(new Change.Seat(10, 5, 5), new Change.Vote(10, 5, 5), new Change.Seat(10, 5, 5));
+        apply(
+                new CatalogChange.Assign(10, 5, 5),
+                new CatalogChange.Vote(10, 5, 5),
+                new CatalogChange.Assign(10, 5, 5));
         apply(DELETE);
         members.remove(2L);
-        refused("has no seat", new Change.Vote(10, 5, 5));
+        refused("has no seat", new CatalogChange.Vote(10, 5, 5));
         apply(UNDELETE);
     }
 
     @Test
-    void lateVoteConfirmsNoOtherSeat() throws RefusedException {
+    void lateVoteConfirmsNoOtherAssignment() throws RefusedException {
         activeOn(2);
-        apply(new Change.Seat(10, 2, ReplicaIds.next(2)), new Change.Seat(10, 3, 3));
-        refused("has no seat", new Change.Vote(10, 2, 2));
-        apply(new Change.Vote(10, 1, 1));
+        apply(
+                new CatalogChange.Assign(10, 2, ReplicaIds.next(2)),
+                new CatalogChange.Assign(10, 3, 3));
+        refused("has no seat", new CatalogChange.Vote(10, 2, 2));
+        apply(new CatalogChange.Vote(10, 1, 1));
         assertEquals(Set.of(2L, 3L), get(10).origin().unconfirmed());
     }
 
     @Test
     void undeleteNeedsNoVotesWhileAllMembersRemain() throws RefusedException {
         activeOn(2);
-        apply(new Change.Seat(10, 2, ReplicaIds.next(2)), DELETE, UNDELETE);
+        apply(new CatalogChange.Assign(10, 2, ReplicaIds.next(2)), DELETE, UNDELETE);
     }
 
     /** Otherwise, each keyspace without client names would admit that former tenant. */
     @Test
     void nameStaysRetiredWhenTheMainStoreHasHadItToo() throws RefusedException {
         Address shared = new Address(1, List.of(), List.of("during", "after"));
-        apply(new Change.Update("main", Address.NONE, clients("during"), 0));
+        apply(new CatalogChange.Update("main", Address.NONE, clients("during"), 0));
         active("shop", 10, shared);
         apply(
-                new Change.Update("shop", shared, Address.NONE, 0),
-                new Change.Update("main", clients("during"), clients("after"), 0),
-                new Change.Update("main", clients("after"), Address.NONE, 0));
+                new CatalogChange.Update("shop", shared, Address.NONE, 0),
+                new CatalogChange.Update("main", clients("during"), clients("after"), 0),
+                new CatalogChange.Update("main", clients("after"), Address.NONE, 0));
         assertEquals(clients("after", "during"), store.catalog().retired());
     }
 
     @Test
     void oldestRetiredNamesAreForgotten() throws RefusedException {
         active("deleted", 11, clients("kept"));
-        apply(new Change.Delete(11, 100, false));
+        apply(new CatalogChange.Delete(11, 100, false));
         Address before = clients("first");
         active("shop", 10, before);
         for (int round = 0; round < 43; round++) {
@@ -357,11 +380,11 @@ class CatalogStoreTest {
                             IntStream.range(from, from + 100)
                                     .mapToObj(i -> "c" + i)
                                     .toArray(String[]::new));
-            apply(new Change.Update("shop", before, next, 0));
+            apply(new CatalogChange.Update("shop", before, next, 0));
             before = next;
         }
         List<String> retired = store.catalog().retired().clientNames();
-        assertEquals(Content.RETIRED_MAX + 1, retired.size());
+        assertEquals(CatalogContent.RETIRED_MAX + 1, retired.size());
         assertFalse(retired.contains("first"));
         assertTrue(retired.contains("c4199"));
         assertTrue(retired.contains("kept"));
@@ -370,24 +393,25 @@ class CatalogStoreTest {
     /** Release 0.4.0 reads a row up to the end of its address. */
     @Test
     void policyFollowsTheNamesOfTheMainStoreInTheirRow() throws RefusedException {
-        apply(new Change.Update("main", Address.NONE, clients("a"), 0));
+        apply(new CatalogChange.Update("main", Address.NONE, clients("a"), 0));
         assertEquals("010000010161", hex(requireNonNull(rows.all().get("main"))));
         active("shop", 10, SHOP);
-        apply(new Change.Decide(Policy.Decision.REFUSE_OLDER_MEMBERS));
+        apply(new CatalogChange.Decide(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS));
         assertEquals("0100000101610101", hex(requireNonNull(rows.all().get("main"))));
-        assertEquals("[UNDECIDED, LISTED, ALL]", List.of(Policy.Main.values()).toString());
+        assertEquals("[UNDECIDED, LISTED, ALL]", List.of(AccessPolicy.Main.values()).toString());
         assertEquals(
-                "[UNDECIDED, REFUSED, ALLOWED]", List.of(Policy.OlderMembers.values()).toString());
+                "[UNDECIDED, REFUSED, ALLOWED]",
+                List.of(AccessPolicy.OlderMembers.values()).toString());
         assertEquals(
                 "[ADMIT_LISTED, ADMIT_ALL, REFUSE_OLDER_MEMBERS, ALLOW_OLDER_MEMBERS]",
-                List.of(Policy.Decision.values()).toString());
+                List.of(AccessPolicy.Decision.values()).toString());
     }
 
     @Test
     void mainStoreOpensOnlyWithoutTenants_andClosesWithTheNextOne() throws RefusedException {
-        Change admitAll = new Change.Decide(Policy.Decision.ADMIT_ALL);
+        CatalogChange admitAll = new CatalogChange.Decide(AccessPolicy.Decision.ADMIT_ALL);
         active("shop", 10, SHOP);
-        apply(new Change.Decide(Policy.Decision.REFUSE_OLDER_MEMBERS));
+        apply(new CatalogChange.Decide(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS));
         refused("as \"shop\" does; first delete", admitAll);
         apply(DELETE, admitAll);
         assertFalse(store.catalog().access().guardsMain());
@@ -399,7 +423,7 @@ class CatalogStoreTest {
     @Test
     void anotherClusterFindsOrphans() throws Exception {
         active("shop", 10, SHOP);
-        apply(new Change.Leave(3, true));
+        apply(new CatalogChange.Leave(3, true));
         CatalogStore restored = store(new MemoryRows(rows.all()), HOME + 1);
         restored.load();
         assertTrue(requireNonNull(restored.get(10)).isOrphan());
@@ -427,38 +451,41 @@ class CatalogStoreTest {
     @Test
     void formatStaysWhatLogsAndDatabasesHave() throws IOException {
         Address address = new Address(7, List.of("s"), List.of("c"));
-        Map<String, Change> changes = new TreeMap<>();
+        Map<String, CatalogChange> changes = new TreeMap<>();
         changes.put(
-                "010161020701017301016303040506", new Change.Create("a", 2, address, 3, 4, 5, 6));
-        changes.put("02010203", new Change.Seat(1, 2, 3));
-        changes.put("030102", new Change.Activate(1, 2));
+                "010161020701017301016303040506",
+                new CatalogChange.Create("a", 2, address, 3, 4, 5, 6));
+        changes.put("02010203", new CatalogChange.Assign(1, 2, 3));
+        changes.put("030102", new CatalogChange.Activate(1, 2));
         changes.put(
-                "0401610000000701017301016303", new Change.Update("a", Address.NONE, address, 3));
-        changes.put("05010201", new Change.Delete(1, 2, true));
-        changes.put("06ffffffffffffffffff01", new Change.Undelete(-1));
-        changes.put("070102", new Change.Expire(1, 2));
-        changes.put("080102", new Change.Release(1, 2));
-        changes.put("090101", new Change.Leave(1, true));
-        changes.put("0c0102", new Change.Confirm(1, 2));
-        changes.put("0d010203", new Change.Vote(1, 2, 3));
-        changes.put("0a01", new Change.Compare(Change.Wish.COMPARISON));
-        changes.put("0a0002", new Change.Decide(Policy.Decision.REFUSE_OLDER_MEMBERS));
-        changes.put("0a02", new Change.Compare(Change.Wish.COPY));
+                "0401610000000701017301016303",
+                new CatalogChange.Update("a", Address.NONE, address, 3));
+        changes.put("05010201", new CatalogChange.Delete(1, 2, true));
+        changes.put("06ffffffffffffffffff01", new CatalogChange.Undelete(-1));
+        changes.put("070102", new CatalogChange.Expire(1, 2));
+        changes.put("080102", new CatalogChange.Release(1, 2));
+        changes.put("090101", new CatalogChange.Leave(1, true));
+        changes.put("0c0102", new CatalogChange.Confirm(1, 2));
+        changes.put("0d010203", new CatalogChange.Vote(1, 2, 3));
+        changes.put("0a01", new CatalogChange.Compare(CatalogChange.Wish.COMPARISON));
+        changes.put("0a0002", new CatalogChange.Decide(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS));
+        changes.put("0a02", new CatalogChange.Compare(CatalogChange.Wish.COPY));
         changes.put(
                 "0b01016b017600",
-                new Change.Copy(Map.of("k", ByteString.copyFromUtf8("v")), false));
-        for (Map.Entry<String, Change> each : changes.entrySet()) {
-            Encoding.Stamped stamped = new Encoding.Stamped(9, each.getValue());
-            assertEquals("0109" + each.getKey(), hex(Encoding.encode(stamped)));
-            assertEquals(stamped, Encoding.decode(Encoding.encode(stamped)));
+                new CatalogChange.Copy(Map.of("k", ByteString.copyFromUtf8("v")), false));
+        for (Map.Entry<String, CatalogChange> each : changes.entrySet()) {
+            CatalogEncoding.Stamped stamped = new CatalogEncoding.Stamped(9, each.getValue());
+            assertEquals("0109" + each.getKey(), hex(CatalogEncoding.encode(stamped)));
+            assertEquals(stamped, CatalogEncoding.decode(CatalogEncoding.encode(stamped)));
         }
         Keyspace keyspace = new Keyspace("a", 2, State.DELETED, address, 3, 4, Map.of(4L, 5L), 6);
         assertEquals(
-                "010161020207010173010163030401040506010008", hex(Encoding.encode(keyspace, 8)));
+                "010161020207010173010163030401040506010008",
+                hex(CatalogEncoding.encode(keyspace, 8)));
         assertEquals(
                 "010161020207010173010163030401040506010008010002",
                 hex(
-                        Encoding.encode(
+                        CatalogEncoding.encode(
                                 keyspace.withOrigin(false, Set.of(1L)).withUnconfirmed(Set.of(2L)),
                                 8)));
         assertEquals(List.of(State.CREATING, State.ACTIVE, State.DELETED), List.of(State.values()));

@@ -22,7 +22,7 @@ class FrameReaderTest {
     void writeFrames() {
         FrameWriter writer =
                 new FrameWriter(
-                        new Wire() {
+                        new LinkWire() {
                             @Override
                             public ByteBuf allocate(int bytes) {
                                 return Unpooled.buffer(bytes, bytes);
@@ -50,9 +50,9 @@ class FrameReaderTest {
                         .entries(List.of(Entry.proposal(new byte[700])))
                         .build();
         Message beat = Message.of(MessageType.HEARTBEAT).to(2).vote(9).build();
-        writer.write(Frame.Kind.PRESENT, -7, -1, 0, 5);
-        writer.write(Frame.Kind.DATA, 3, -7, -1, -2, append, FrameWriter.size(append));
-        writer.write(Frame.Kind.MESSAGE, 0, 8, 1, 2, beat, FrameWriter.size(beat));
+        writer.write(LinkFrame.Kind.PRESENT, -7, -1, 0, 5);
+        writer.write(LinkFrame.Kind.DATA, 3, -7, -1, -2, append, FrameWriter.size(append));
+        writer.write(LinkFrame.Kind.MESSAGE, 0, 8, 1, 2, beat, FrameWriter.size(beat));
         writer.flush();
     }
 

@@ -215,7 +215,7 @@ final class SimulatedLinks implements Clock {
             }
         }
 
-        private void dial(String url, Connection connection) {
+        private void dial(String url, LinkConnection connection) {
             Host target = host(PeerUrl.of(url).port());
             run(
                     latency(),
@@ -232,8 +232,8 @@ final class SimulatedLinks implements Clock {
                     });
         }
 
-        private void accept(Host caller, Connection calling) {
-            Connection called = links().accept(caller.id, calling.sessionId(), calling.lane());
+        private void accept(Host caller, LinkConnection calling) {
+            LinkConnection called = links().accept(caller.id, calling.sessionId(), calling.lane());
             if (called == null) {
                 boolean isEmpty = !links().hasReplicas();
                 caller.run(
@@ -251,18 +251,18 @@ final class SimulatedLinks implements Clock {
     }
 
     /** One end of a connection, with the bytes that it has sent. */
-    private final class End implements Wire {
+    private final class End implements LinkWire {
         private record Piece(byte[] bytes, long dueNanos) {}
 
         final Host host;
-        final Connection connection;
+        final LinkConnection connection;
         final Deque<Piece> underWay = new ArrayDeque<>();
         End other = this;
         boolean isClosed;
         private long unsentBytes;
         private long freeNanos;
 
-        End(Host host, Connection connection) {
+        End(Host host, LinkConnection connection) {
             this.host = host;
             this.connection = connection;
             ends.add(this);

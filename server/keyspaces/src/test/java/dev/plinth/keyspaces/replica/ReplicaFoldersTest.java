@@ -45,8 +45,8 @@ class ReplicaFoldersTest {
 
     private static void step(int number, ReplicaFolders folders, Disk disk) throws Exception {
         long id = IDS.get(number + 1);
-        FirstFiles files =
-                new FirstFiles(
+        InitialFiles files =
+                new InitialFiles(
                         disk,
                         new SystemClock(),
                         SMALL,

@@ -100,7 +100,7 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
         engines = new KeyspaceEngines(main, WritePath.BUFFERED_DSYNC, mainMemory());
         replicas =
                 new MemberReplicas(
-                        new ReplicaSurroundings(
+                        new ReplicaContext(
                                 main,
                                 () -> new ClusterView(new TreeMap<>(), Set.of(), version, null),
                                 this,

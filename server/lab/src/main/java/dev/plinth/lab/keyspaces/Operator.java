@@ -2,11 +2,11 @@ package dev.plinth.lab.keyspaces;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.StringValue;
-import dev.plinth.keyspaces.admin.Change;
+import dev.plinth.keyspaces.admin.ChangeRequest;
+import dev.plinth.keyspaces.admin.ChunkJson;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.Outcome;
-import dev.plinth.keyspaces.admin.PieceText;
 import dev.plinth.keyspaces.admin.ReplicaReport;
 import dev.plinth.keyspaces.admin.Transfer;
 import dev.plinth.keyspaces.catalog.Address;
@@ -50,13 +50,14 @@ final class Operator implements AutoCloseable {
 
     void create(String keyspace, int port) throws IOException {
         Address address = new Address(port, List.of(), List.of());
-        Change.Settings settings = new Change.Settings(Address.NONE, address, QUOTA_BYTES);
-        change(Change.Action.CREATE, keyspace, settings, null);
+        ChangeRequest.Settings settings =
+                new ChangeRequest.Settings(Address.NONE, address, QUOTA_BYTES);
+        change(ChangeRequest.Action.CREATE, keyspace, settings, null);
     }
 
     /** Deletes a keyspace with its files. */
     void delete(String keyspace) throws IOException {
-        change(Change.Action.DELETE, keyspace, null, null);
+        change(ChangeRequest.Action.DELETE, keyspace, null, null);
     }
 
     Snapshot save(String keyspace) throws IOException {
@@ -79,8 +80,9 @@ final class Operator implements AutoCloseable {
         for (Piece piece : snapshot.pieces()) {
             var _ = step(Transfer.Action.WRITE_PIECE, keyspace, id, piece.offset(), piece.base64());
         }
-        Change.Content content = new Change.Content(id, snapshot.bytes(), Long.MAX_VALUE);
-        change(Change.Action.RESTORE, keyspace, null, content);
+        ChangeRequest.Content content =
+                new ChangeRequest.Content(id, snapshot.bytes(), Long.MAX_VALUE);
+        change(ChangeRequest.Action.RESTORE, keyspace, null, content);
     }
 
     /** How many keyspaces this member leads. Asking wakes none of them. */
@@ -92,19 +94,20 @@ final class Operator implements AutoCloseable {
     }
 
     private void change(
-            Change.Action action,
+            ChangeRequest.Action action,
             String keyspace,
-            Change.@Nullable Settings settings,
-            Change.@Nullable Content content)
+            ChangeRequest.@Nullable Settings settings,
+            ChangeRequest.@Nullable Content content)
             throws IOException {
-        Change change = new Change(action, keyspace, "", settings, 0, content, List.of(""), false);
+        ChangeRequest change =
+                new ChangeRequest(action, keyspace, "", settings, 0, content, List.of(""), false);
         var _ = call(KeyspaceCalls.CHANGE, change, Outcome.class);
     }
 
     private Transfer.Progress step(
             Transfer.Action action, String keyspace, String id, long bytes, ByteString base64)
             throws IOException {
-        StringValue step = PieceText.paste(new Transfer(action, keyspace, id, bytes, ""), base64);
+        StringValue step = ChunkJson.paste(new Transfer(action, keyspace, id, bytes, ""), base64);
         return call(KeyspaceCalls.TRANSFER, step, Transfer.Progress.class);
     }
 

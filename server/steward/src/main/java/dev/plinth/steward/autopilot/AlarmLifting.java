@@ -4,8 +4,8 @@ import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
-import dev.plinth.steward.survey.Situation;
-import dev.plinth.steward.survey.Space;
+import dev.plinth.steward.survey.DatabaseSpace;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Survey;
 import java.util.List;
 import java.util.Locale;
@@ -17,20 +17,20 @@ import org.jspecify.annotations.Nullable;
  * that one raises the alarm again if it returns without room. An alarm that names no member stays
  * too: only a person raises such a one.
  */
-final class AlarmLifting implements Chore {
+final class AlarmLifting implements MaintenanceTask {
     /** A single large write can raise the alarm again although there is room for others. */
     private static final int PAUSE_INTERVALS = 10;
 
-    private final Pace pace;
+    private final AutopilotInterval interval;
     private final String quota;
     private long notBefore;
 
     /**
      * @param quota what an operator raises to get more room
      */
-    AlarmLifting(Pace pace, String quota) {
+    AlarmLifting(AutopilotInterval interval, String quota) {
         this.quota = quota;
-        this.pace = pace;
+        this.interval = interval;
     }
 
     @Override
@@ -39,18 +39,18 @@ final class AlarmLifting implements Chore {
     }
 
     @Override
-    public boolean observe(Situation here, long now) {
+    public boolean observe(LocalState here, long now) {
         return !here.alarmed(AlarmType.NOSPACE).isEmpty();
     }
 
     @Override
-    public @Nullable Plan plan(Situation here, Survey survey, long now) {
+    public @Nullable Plan plan(LocalState here, Survey survey, long now) {
         if (here.alarmed(AlarmType.NOSPACE).isEmpty()) {
             return null;
         }
         String obstacle = obstacle(here, survey, now);
         if (obstacle != null) {
-            return new Hold(obstacle);
+            return new Blocked(obstacle);
         }
         List<Long> lifted =
                 here.alarmed(AlarmType.NOSPACE).stream()
@@ -62,7 +62,7 @@ final class AlarmLifting implements Chore {
                         .toList();
         if (lifted.isEmpty()) {
             long id = here.alarmed(AlarmType.NOSPACE).getFirst();
-            return new Hold(
+            return new Blocked(
                     (id == 0
                                     ? "the alarm names no member"
                                     : "member " + here.name(id) + " does not say how full it is")
@@ -77,15 +77,15 @@ final class AlarmLifting implements Chore {
         return member != null && member.isLearner() && !new Safety(survey).isUp(member);
     }
 
-    private @Nullable String obstacle(Situation here, Survey survey, long now) {
-        Space space = here.space();
+    private @Nullable String obstacle(LocalState here, Survey survey, long now) {
+        DatabaseSpace space = here.space();
         if (!space.hasRoom()) {
             return String.format(
                     Locale.ROOT,
                     "the file takes %.0f %% of the quota, and must be below %d %%; delete keys and"
                             + " compact, or raise %s",
                     space.percentOfQuota(space.fileBytes()),
-                    Space.ROOM_PERCENT,
+                    DatabaseSpace.ROOM_PERCENT,
                     quota);
         }
         if (!survey.hasQuorum()) {
@@ -99,7 +99,7 @@ final class AlarmLifting implements Chore {
     }
 
     @Override
-    public void ended(boolean hasSucceeded, Situation here, long now) {
-        notBefore = now + pace.times(PAUSE_INTERVALS);
+    public void ended(boolean hasSucceeded, LocalState here, long now) {
+        notBefore = now + interval.times(PAUSE_INTERVALS);
     }
 }

@@ -2,12 +2,12 @@ package dev.plinth.steward.autopilot;
 
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
-import dev.plinth.steward.rules.Duty;
+import dev.plinth.steward.rules.Reconciler;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.AutopilotStatus;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Report;
-import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -16,8 +16,11 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Offers the steps of a member's chores, but only in a healthy cluster that is not paused. */
-public final class Autopilot implements Duty {
+/**
+ * Offers the steps of a member's maintenance tasks, but only in a healthy cluster that is not
+ * paused.
+ */
+public final class Autopilot implements Reconciler {
     /** How long to wait after a survey that has led to nothing. */
     private static final int RETRY_INTERVALS = 2;
 
@@ -25,18 +28,18 @@ public final class Autopilot implements Duty {
     private static final String MAIN_QUOTA = "--quota-backend-bytes";
     private static final String KEYSPACE_QUOTA = "the quota with plinth ctl keyspace update";
 
-    private record Choice(Chore chore, Chore.Act act) {}
+    private record Choice(MaintenanceTask task, MaintenanceTask.Act act) {}
 
-    private final Pace pace;
+    private final AutopilotInterval interval;
     private final long priority;
-    private final Logbook logbook;
+    private final AutopilotLog autopilotLog;
     private final DiskSpeed disk = new DiskSpeed();
 
     /** The most urgent comes first. */
-    private final List<Chore> chores = new ArrayList<>();
+    private final List<MaintenanceTask> tasks = new ArrayList<>();
 
     /** Those that the next survey is for. */
-    private final Set<Chore> due = new HashSet<>();
+    private final Set<MaintenanceTask> due = new HashSet<>();
 
     private @Nullable Choice choice;
     private boolean isActing;
@@ -47,40 +50,45 @@ public final class Autopilot implements Duty {
      * @param priority this member's claim to the leadership
      * @param wantsVote whether this member promotes itself if it is a learner
      */
-    public Autopilot(Pace pace, long priority, boolean wantsVote, Metrics metrics, Log log) {
-        this.pace = pace;
+    public Autopilot(
+            AutopilotInterval interval,
+            long priority,
+            boolean wantsVote,
+            Metrics metrics,
+            Log log) {
+        this.interval = interval;
         this.priority = priority;
-        this.logbook = new Logbook(metrics, log, MAIN_QUOTA + " at all members");
-        chores.add(new Defragmenting(pace));
-        chores.add(new AlarmLifting(pace, MAIN_QUOTA));
+        this.autopilotLog = new AutopilotLog(metrics, log, MAIN_QUOTA + " at all members");
+        tasks.add(new Defragmenting(interval));
+        tasks.add(new AlarmLifting(interval, MAIN_QUOTA));
         if (wantsVote) {
-            chores.add(new Promotion(pace));
+            tasks.add(new Promotion(interval));
         }
-        chores.add(new QuotaWarning(pace, logbook::closeToQuota));
-        chores.add(new Leadership(pace, priority, disk::typicalNanos));
+        tasks.add(new QuotaWarning(interval, autopilotLog::closeToQuota));
+        tasks.add(new LeaderPlacement(interval, priority, disk::typicalNanos));
     }
 
-    private Autopilot(Pace pace, Metrics metrics, Log log) {
-        this.pace = pace;
+    private Autopilot(AutopilotInterval interval, Metrics metrics, Log log) {
+        this.interval = interval;
         this.priority = 0;
-        this.logbook = new Logbook(metrics, log, KEYSPACE_QUOTA);
-        chores.add(new Defragmenting(pace));
-        chores.add(new AlarmLifting(pace, KEYSPACE_QUOTA));
-        chores.add(new QuotaWarning(pace, logbook::closeToQuota));
+        this.autopilotLog = new AutopilotLog(metrics, log, KEYSPACE_QUOTA);
+        tasks.add(new Defragmenting(interval));
+        tasks.add(new AlarmLifting(interval, KEYSPACE_QUOTA));
+        tasks.add(new QuotaWarning(interval, autopilotLog::closeToQuota));
     }
 
     /** Only looks after the space, since a keyspace's members and leader follow the cluster. */
-    public static Autopilot ofKeyspace(Pace pace, Metrics metrics, Log log) {
-        return new Autopilot(pace, metrics, log);
+    public static Autopilot ofKeyspace(AutopilotInterval interval, Metrics metrics, Log log) {
+        return new Autopilot(interval, metrics, log);
     }
 
     /** Counts the repair from which this member has started. */
     public void repaired() {
-        logbook.repaired();
+        autopilotLog.repaired();
     }
 
     /** What this autopilot tells the others. Any thread. */
-    public Report.Pilot report(Situation here) {
+    public Report.Pilot report(LocalState here) {
         return new Report.Pilot(
                 here.selfId(),
                 here.appliedIndex(),
@@ -88,21 +96,21 @@ public final class Autopilot implements Duty {
                 priority,
                 disk.typicalNanos(),
                 here.isPaused() ? AutopilotStatus.State.PAUSED : AutopilotStatus.State.ACTIVE,
-                logbook.notes());
+                autopilotLog.notes());
     }
 
     @Override
-    public boolean isDue(Situation here, long now) {
+    public boolean isDue(LocalState here, long now) {
         if (now >= observeAt) {
-            observeAt = now + pace.times(1);
-            logbook.setPaused(here.isPaused());
+            observeAt = now + interval.times(1);
+            autopilotLog.setPaused(here.isPaused());
             disk.sample(here.syncs(), here.syncsNanos());
-            for (Chore chore : chores) {
-                if (chore.observe(here, now)) {
-                    due.add(chore);
-                } else if (!chore.keepsPlan(here)) {
-                    due.remove(chore);
-                    logbook.release(chore.action());
+            for (MaintenanceTask task : tasks) {
+                if (task.observe(here, now)) {
+                    due.add(task);
+                } else if (!task.keepsPlan(here)) {
+                    due.remove(task);
+                    autopilotLog.release(task.action());
                 }
             }
         }
@@ -111,24 +119,26 @@ public final class Autopilot implements Duty {
 
     @Override
     public Step decide(Survey survey, long now) {
-        String trouble = new Safety(survey).trouble(pace.times(STEADY_INTERVALS));
+        String trouble = new Safety(survey).trouble(interval.times(STEADY_INTERVALS));
         choice = null;
-        for (Chore chore : chores.stream().filter(due::contains).toList()) {
-            switch (chore.plan(survey.here(), survey, now)) {
-                case null -> logbook.release(chore.action());
-                case Chore.Hold(String reason) when reason.equals(trouble) ->
-                        logbook.waits(chore.action(), reason);
-                case Chore.Hold(String reason) -> logbook.holdsBack(chore.action(), reason);
-                case Chore.Act _ when isPaused(survey) ->
-                        logbook.defers(
-                                chore.action(), "it is paused until plinth ctl autopilot resume");
-                case Chore.Act _ when trouble != null -> logbook.waits(chore.action(), trouble);
-                case Chore.Act act -> {
-                    choice = new Choice(chore, act);
+        for (MaintenanceTask task : tasks.stream().filter(due::contains).toList()) {
+            switch (task.plan(survey.here(), survey, now)) {
+                case null -> autopilotLog.release(task.action());
+                case MaintenanceTask.Blocked(String reason) when reason.equals(trouble) ->
+                        autopilotLog.waits(task.action(), reason);
+                case MaintenanceTask.Blocked(String reason) ->
+                        autopilotLog.holdsBack(task.action(), reason);
+                case MaintenanceTask.Act _ when isPaused(survey) ->
+                        autopilotLog.defers(
+                                task.action(), "it is paused until plinth ctl autopilot resume");
+                case MaintenanceTask.Act _ when trouble != null ->
+                        autopilotLog.waits(task.action(), trouble);
+                case MaintenanceTask.Act act -> {
+                    choice = new Choice(task, act);
                     return act.step();
                 }
             }
-            due.remove(chore);
+            due.remove(task);
         }
         return new Step.Wait("");
     }
@@ -146,28 +156,28 @@ public final class Autopilot implements Duty {
     @Override
     public void waits(String reason, long now) {
         if (choice != null && !reason.isEmpty()) {
-            logbook.defers(choice.act().action(), reason);
+            autopilotLog.defers(choice.act().action(), reason);
         }
-        surveyAt = now + pace.times(choice == null ? RETRY_INTERVALS : 1);
+        surveyAt = now + interval.times(choice == null ? RETRY_INTERVALS : 1);
     }
 
     @Override
-    public void began(Situation here) {
+    public void began(LocalState here) {
         Choice taken = Objects.requireNonNull(choice);
         isActing = true;
-        taken.chore().began(here);
-        logbook.began(taken.act());
+        taken.task().began(here);
+        autopilotLog.began(taken.act());
     }
 
     @Override
-    public void ended(Step step, Outcome outcome, Situation here, long now) {
+    public void ended(Step step, Outcome outcome, LocalState here, long now) {
         Choice taken = Objects.requireNonNull(choice);
         if (outcome.hasSucceeded()) {
-            logbook.completed(taken.act(), outcome.text(), outcome.nanos());
+            autopilotLog.completed(taken.act(), outcome.text(), outcome.nanos());
         } else {
-            logbook.failed(taken.act(), outcome.text());
+            autopilotLog.failed(taken.act(), outcome.text());
         }
-        taken.chore().ended(outcome.hasSucceeded(), here, now);
+        taken.task().ended(outcome.hasSucceeded(), here, now);
         isActing = false;
         due.clear();
     }

@@ -20,16 +20,16 @@ public final class AutopilotService {
 
     private final ServiceContext context;
     private final MemberState state;
-    private final Overview overview;
+    private final AutopilotOverview overview;
 
-    private AutopilotService(ServiceContext context, Overview overview) {
+    private AutopilotService(ServiceContext context, AutopilotOverview overview) {
         this.context = context;
         this.state = context.state();
         this.overview = overview;
     }
 
     /** Serves the calls of {@code ctl autopilot} at this member. */
-    public static void attach(RunningMember member, Overview overview) {
+    public static void attach(RunningMember member, AutopilotOverview overview) {
         AutopilotService service = new AutopilotService(member.services(), overview);
         member.serve(InsightCalls.AUTOPILOT_STATUS, (_, call) -> service.respond(call));
         member.serve(InsightCalls.AUTOPILOT_PAUSE, (_, call) -> service.pause(call));

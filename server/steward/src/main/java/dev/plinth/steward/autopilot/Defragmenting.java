@@ -2,8 +2,8 @@ package dev.plinth.steward.autopilot;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.steward.rules.Step;
-import dev.plinth.steward.survey.Situation;
-import dev.plinth.steward.survey.Space;
+import dev.plinth.steward.survey.DatabaseSpace;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Survey;
 import dev.plinth.text.GoDuration;
 import java.util.Locale;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Pages that a compaction has left half empty count as used, and only an attempt shows what
  * merging them gives. So a file that is close to the quota gets one after a compaction.
  */
-final class Defragmenting implements Chore {
+final class Defragmenting implements MaintenanceTask {
     private static final long NEVER = Long.MAX_VALUE;
     private static final long SPARSE_BYTES_MIN = 64 << 20;
     private static final int SPARSE_INTERVALS = 600;
@@ -27,7 +27,7 @@ final class Defragmenting implements Chore {
     private static final int PAUSE_INTERVALS_MAX = 120;
     private static final int TRIAL_INTERVALS = 3600;
 
-    private final Pace pace;
+    private final AutopilotInterval interval;
     private long sparseSince = NEVER;
     private long notBefore;
     private long usedAfterLast;
@@ -39,8 +39,8 @@ final class Defragmenting implements Chore {
     private long fullTrialAt;
     private long routineTrialAt;
 
-    Defragmenting(Pace pace) {
-        this.pace = pace;
+    Defragmenting(AutopilotInterval interval) {
+        this.interval = interval;
     }
 
     @Override
@@ -49,7 +49,7 @@ final class Defragmenting implements Chore {
     }
 
     @Override
-    public boolean observe(Situation here, long now) {
+    public boolean observe(LocalState here, long now) {
         sparseSince = isSparse(here.space()) ? Math.min(sparseSince, now) : NEVER;
         if (here.space().usedBytes() < usedAfterLast / 2) {
             // Much was deleted, so earlier attempts say nothing about the next one.
@@ -60,8 +60,8 @@ final class Defragmenting implements Chore {
         return isUrgent(here) || isDue(here, now) || isWorthATrial(here, now);
     }
 
-    private boolean isWorthATrial(Situation here, long now) {
-        Space space = here.space();
+    private boolean isWorthATrial(LocalState here, long now) {
+        DatabaseSpace space = here.space();
         boolean isNew = here.compactedRevision() > triedCompaction;
         if (!space.hasRoom() && !here.alarmed(AlarmType.NOSPACE).isEmpty()) {
             return isNew
@@ -73,19 +73,19 @@ final class Defragmenting implements Chore {
                 && space.percentOfQuota(space.fileBytes()) >= TIGHT_PERCENT;
     }
 
-    private boolean isDue(Situation here, long now) {
+    private boolean isDue(LocalState here, long now) {
         return now >= notBefore
-                && (isUrgent(here) || now - pace.times(SPARSE_INTERVALS) >= sparseSince);
+                && (isUrgent(here) || now - interval.times(SPARSE_INTERVALS) >= sparseSince);
     }
 
-    private static boolean isSparse(Space space) {
+    private static boolean isSparse(DatabaseSpace space) {
         return space.reclaimableBytes() >= Math.max(SPARSE_BYTES_MIN, space.fileBytes() / 3);
     }
 
-    private static boolean isUrgent(Situation here) {
-        Space space = here.space();
-        Space after =
-                new Space(
+    private static boolean isUrgent(LocalState here) {
+        DatabaseSpace space = here.space();
+        DatabaseSpace after =
+                new DatabaseSpace(
                         space.fileBytes() - space.reclaimableBytes(),
                         space.usedBytes(),
                         space.quotaBytes());
@@ -97,24 +97,24 @@ final class Defragmenting implements Chore {
     }
 
     @Override
-    public @Nullable Plan plan(Situation here, Survey survey, long now) {
+    public @Nullable Plan plan(LocalState here, Survey survey, long now) {
         boolean isTrial = !isDue(here, now);
         if (isTrial && !isWorthATrial(here, now)) {
             return isUrgent(here)
-                    ? new Hold(
+                    ? new Blocked(
                             "the last attempt failed or freed too little, perhaps because a"
                                     + " snapshot was being saved; it tries again "
-                                    + GoDuration.format(pace.times(pauseIntervals))
+                                    + GoDuration.format(interval.times(pauseIntervals))
                                     + " after that one")
                     : null;
         }
-        Space space = here.space();
+        DatabaseSpace space = here.space();
         boolean isUrgent = isTrial || isUrgent(here);
         String reason =
                 "%s of the file's %s are free"
                         .formatted(
-                                Space.mebibytes(space.fileBytes() - space.usedBytes()),
-                                Space.mebibytes(space.fileBytes()));
+                                DatabaseSpace.mebibytes(space.fileBytes() - space.usedBytes()),
+                                DatabaseSpace.mebibytes(space.fileBytes()));
         if (isUrgent) {
             reason +=
                     String.format(
@@ -129,19 +129,19 @@ final class Defragmenting implements Chore {
     }
 
     @Override
-    public void began(Situation here) {
+    public void began(LocalState here) {
         triedCompaction = here.compactedRevision();
     }
 
     @Override
-    public void ended(boolean hasSucceeded, Situation here, long now) {
+    public void ended(boolean hasSucceeded, LocalState here, long now) {
         // A snapshot that is being saved keeps its pages, so an attempt may free nothing.
         boolean hasHelped = hasSucceeded && !isUrgent(here) && !isSparse(here.space());
         pauseIntervals =
                 hasHelped ? PAUSE_INTERVALS : Math.min(2 * pauseIntervals, PAUSE_INTERVALS_MAX);
-        notBefore = now + pace.times(pauseIntervals);
-        fullTrialAt = hasSucceeded ? now + pace.times(PAUSE_INTERVALS) : notBefore;
-        routineTrialAt = now + pace.times(TRIAL_INTERVALS);
+        notBefore = now + interval.times(pauseIntervals);
+        fullTrialAt = hasSucceeded ? now + interval.times(PAUSE_INTERVALS) : notBefore;
+        routineTrialAt = now + interval.times(TRIAL_INTERVALS);
         triedCompaction = hasSucceeded ? triedCompaction : 0;
         sparseSince = NEVER;
         usedAfterLast = here.space().usedBytes();

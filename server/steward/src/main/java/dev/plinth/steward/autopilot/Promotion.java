@@ -3,7 +3,7 @@ package dev.plinth.steward.autopilot;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
-import dev.plinth.steward.survey.Situation;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Survey;
 import org.jspecify.annotations.Nullable;
 
@@ -11,14 +11,14 @@ import org.jspecify.annotations.Nullable;
  * Makes this learner a voter, for {@code --become-voter}. The survey's linearizable read proves
  * that it has caught up, so it needs no help from the leader, which may be an etcd.
  */
-final class Promotion implements Chore {
+final class Promotion implements MaintenanceTask {
     private static final int PAUSE_INTERVALS = 5;
 
-    private final Pace pace;
+    private final AutopilotInterval interval;
     private long notBefore;
 
-    Promotion(Pace pace) {
-        this.pace = pace;
+    Promotion(AutopilotInterval interval) {
+        this.interval = interval;
     }
 
     @Override
@@ -27,18 +27,18 @@ final class Promotion implements Chore {
     }
 
     @Override
-    public boolean observe(Situation here, long now) {
+    public boolean observe(LocalState here, long now) {
         return here.isLearner() && now >= notBefore;
     }
 
     @Override
-    public @Nullable Plan plan(Situation here, Survey survey, long now) {
+    public @Nullable Plan plan(LocalState here, Survey survey, long now) {
         ClusterMember self = here.member(here.selfId());
         if (self == null || !self.isLearner()) {
             return null;
         }
         if (!survey.hasQuorum()) {
-            return new Hold("this learner has not caught up, or " + Safety.NO_QUORUM);
+            return new Blocked("this learner has not caught up, or " + Safety.NO_QUORUM);
         }
         return new Act(
                 Action.PROMOTE,
@@ -48,7 +48,7 @@ final class Promotion implements Chore {
     }
 
     @Override
-    public void ended(boolean hasSucceeded, Situation here, long now) {
-        notBefore = now + pace.times(PAUSE_INTERVALS);
+    public void ended(boolean hasSucceeded, LocalState here, long now) {
+        notBefore = now + interval.times(PAUSE_INTERVALS);
     }
 }

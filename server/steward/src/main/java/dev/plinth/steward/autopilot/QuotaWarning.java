@@ -2,8 +2,8 @@ package dev.plinth.steward.autopilot;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.steward.rules.Step;
-import dev.plinth.steward.survey.Situation;
-import dev.plinth.steward.survey.Space;
+import dev.plinth.steward.survey.DatabaseSpace;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Survey;
 import java.util.Locale;
 import java.util.function.Consumer;
@@ -14,19 +14,19 @@ import org.jspecify.annotations.Nullable;
  * warning comes at once. Finding the largest prefixes reads the whole database, so that waits for
  * this member's turn.
  */
-final class QuotaWarning implements Chore {
+final class QuotaWarning implements MaintenanceTask {
     private static final int FIRST_PERCENT = 80;
     private static final int SECOND_PERCENT = 90;
     private static final int REPEAT_INTERVALS = 3600;
 
-    private final Pace pace;
+    private final AutopilotInterval interval;
     private final Consumer<String> warn;
     private int warnedPercent;
     private long repeatAt;
     private boolean owesPrefixes;
 
-    QuotaWarning(Pace pace, Consumer<String> warn) {
-        this.pace = pace;
+    QuotaWarning(AutopilotInterval interval, Consumer<String> warn) {
+        this.interval = interval;
         this.warn = warn;
     }
 
@@ -36,8 +36,8 @@ final class QuotaWarning implements Chore {
     }
 
     @Override
-    public boolean observe(Situation here, long now) {
-        Space space = here.space();
+    public boolean observe(LocalState here, long now) {
+        DatabaseSpace space = here.space();
         double percent = space.percentOfQuota(space.usedBytes());
         // Gaps between large values can fill a file whose content is well below the quota.
         boolean isFull = !space.hasRoom() && !here.alarmed(AlarmType.NOSPACE).isEmpty();
@@ -48,31 +48,31 @@ final class QuotaWarning implements Chore {
         int level = percent < SECOND_PERCENT && !isFull ? FIRST_PERCENT : SECOND_PERCENT;
         if (level > warnedPercent || now >= repeatAt) {
             warnedPercent = level;
-            repeatAt = now + pace.times(REPEAT_INTERVALS);
+            repeatAt = now + interval.times(REPEAT_INTERVALS);
             owesPrefixes = true;
             warn.accept(reason(space));
         }
         return owesPrefixes;
     }
 
-    private static String reason(Space space) {
+    private static String reason(DatabaseSpace space) {
         return String.format(
                 Locale.ROOT,
                 "keys and history take %s, %.0f %% of the quota of %s",
-                Space.mebibytes(space.usedBytes()),
+                DatabaseSpace.mebibytes(space.usedBytes()),
                 space.percentOfQuota(space.usedBytes()),
-                Space.mebibytes(space.quotaBytes()));
+                DatabaseSpace.mebibytes(space.quotaBytes()));
     }
 
     @Override
-    public @Nullable Plan plan(Situation here, Survey survey, long now) {
+    public @Nullable Plan plan(LocalState here, Survey survey, long now) {
         return owesPrefixes
                 ? new Act(Action.LIST_PREFIXES, reason(here.space()), new Step.ListPrefixes())
                 : null;
     }
 
     @Override
-    public void ended(boolean hasSucceeded, Situation here, long now) {
+    public void ended(boolean hasSucceeded, LocalState here, long now) {
         owesPrefixes = false;
     }
 }

@@ -1,6 +1,6 @@
 /**
- * {@code --autopilot}: a member does the chores that operators otherwise do by hand. Each {@code
- * Chore} decides about one kind of action, from values and the time alone.
+ * {@code --autopilot}: a member does the maintenance tasks that operators otherwise do by hand.
+ * Each {@code MaintenanceTask} decides about one kind of action, from values and the time alone.
  */
 @NullMarked
 package dev.plinth.steward.autopilot;

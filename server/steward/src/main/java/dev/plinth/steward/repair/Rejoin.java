@@ -16,8 +16,8 @@ import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.RejoinMark;
 import dev.plinth.server.state.storage.WalMetadata;
-import dev.plinth.steward.rules.Arrival;
-import dev.plinth.steward.rules.Notice;
+import dev.plinth.steward.rules.Joiner;
+import dev.plinth.steward.rules.LoggedCondition;
 import dev.plinth.steward.survey.Peers;
 import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Reports;
@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  * the files aside without deleting them. It only touches them after the others have agreed, so a
  * refusal loses nothing.
  */
-public final class Rejoin implements Arrival {
+public final class Rejoin implements Joiner {
     /** How a member in this state responds to most requests. */
     public static final String REFUSAL = "this member is being repaired";
 
@@ -74,7 +74,7 @@ public final class Rejoin implements Arrival {
     private final Report.Damaged report;
     private final long patienceNanos;
     private volatile long deadlineNanos;
-    private final Notice unfinished;
+    private final LoggedCondition unfinished;
 
     /** The URLs of the members that have said that they will not add this one. */
     private final Set<String> unwilling = new HashSet<>();
@@ -116,7 +116,7 @@ public final class Rejoin implements Arrival {
         this.others = others;
         this.isRemoved = cause.isRemoved();
         this.unfinished =
-                new Notice(
+                new LoggedCondition(
                         "the cluster has removed this member, and has not added it again yet",
                         log::warn);
         this.own = ListenUrl.texts(config.cluster().advertisePeer());

@@ -11,13 +11,13 @@ import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.RejoinMark;
-import dev.plinth.steward.rules.Duty;
-import dev.plinth.steward.rules.Notice;
+import dev.plinth.steward.rules.LoggedCondition;
+import dev.plinth.steward.rules.Reconciler;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Peers;
 import dev.plinth.steward.survey.Report;
-import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  * A running member's part in repairs. It helps other members that ask, restarts if its own files
  * are damaged, and gets its vote back after its own repair.
  */
-public final class Repairs implements Duty {
+public final class Repairs implements Reconciler {
     /** Begins the refusal for a process that is no member, and that this one has not removed. */
     static final String UNKNOWN = "no member has the peer URLs ";
 
@@ -56,7 +56,7 @@ public final class Repairs implements Duty {
 
     private static final int DOUBLINGS_MAX = 8;
 
-    private final Supplier<Situation> situation;
+    private final Supplier<LocalState> situation;
     private final Supplier<CompletionStage<Void>> probe;
     private final Supplier<CompletionStage<Boolean>> confirmQuorum;
     private final LongPredicate isLeaving;
@@ -64,11 +64,11 @@ public final class Repairs implements Duty {
     private final RejoinMark mark;
     private final OwedRepairs owed;
     private final Log log;
-    private final Notice unsafe;
-    private final Notice postponed;
-    private final Notice unmarked;
-    private final Notice unforgotten;
-    private final Notice voteless;
+    private final LoggedCondition unsafe;
+    private final LoggedCondition postponed;
+    private final LoggedCondition unmarked;
+    private final LoggedCondition unforgotten;
+    private final LoggedCondition voteless;
 
     /** By peer URLs: the entry that follows the last removal which this member has proposed. */
     private final Map<List<String>, CompletableFuture<Void>> afterRemoval = new HashMap<>();
@@ -105,7 +105,7 @@ public final class Repairs implements Duty {
      */
     public Repairs(
             ServerConfig config,
-            Supplier<Situation> situation,
+            Supplier<LocalState> situation,
             Supplier<CompletionStage<Void>> probe,
             Supplier<CompletionStage<Boolean>> confirmQuorum,
             LongPredicate isLeaving,
@@ -124,13 +124,15 @@ public final class Repairs implements Duty {
         this.owed = new OwedRepairs(owed);
         this.log = log;
         this.unsafe =
-                notice("damaged files are not repaired, since the data may be on this disk alone");
-        this.postponed = notice("damaged files are not repaired yet");
+                condition(
+                        "damaged files are not repaired, since the data may be on this disk alone");
+        this.postponed = condition("damaged files are not repaired yet");
         this.unmarked =
-                notice(
+                condition(
                         "damaged files are not repaired yet, since the member cannot be marked for it");
-        this.unforgotten = new Notice("cannot note the end of another member's repair", log::warn);
-        this.voteless = new Notice("the repaired member does not vote yet", log::info);
+        this.unforgotten =
+                new LoggedCondition("cannot note the end of another member's repair", log::warn);
+        this.voteless = new LoggedCondition("the repaired member does not vote yet", log::info);
         this.wantsVote = mark.wantsVote() && !config.steward().isReplica();
         if (!wantsVote) {
             mark.clear();
@@ -146,8 +148,8 @@ public final class Repairs implements Duty {
         }
     }
 
-    private Notice notice(String message) {
-        return Notice.forOperator(
+    private LoggedCondition condition(String message) {
+        return LoggedCondition.forOperator(
                 message,
                 (text, why) ->
                         log.error(text, "error", String.valueOf(damage.text()), why[0], why[1]));
@@ -205,7 +207,7 @@ public final class Repairs implements Duty {
         }
     }
 
-    private boolean isKnown(List<String> urls, Situation here) {
+    private boolean isKnown(List<String> urls, LocalState here) {
         return owed.all().contains(urls) || RepairRules.find(here.members(), urls) != null;
     }
 
@@ -222,7 +224,7 @@ public final class Repairs implements Duty {
     }
 
     @Override
-    public boolean isDue(Situation here, long now) {
+    public boolean isDue(LocalState here, long now) {
         if (wantsVote && here.member(here.selfId()) != null && !here.isLearner()) {
             endRepair();
         }
@@ -233,7 +235,7 @@ public final class Repairs implements Duty {
                         || listedDebts(here).findAny().isPresent());
     }
 
-    private Stream<List<String>> listedDebts(Situation here) {
+    private Stream<List<String>> listedDebts(LocalState here) {
         return owed.all().stream()
                 .filter(urls -> {
                     ClusterMember listed = RepairRules.find(here.members(), urls);
@@ -282,7 +284,7 @@ public final class Repairs implements Duty {
     }
 
     @Override
-    public CompletionStage<List<String>> prepare(Situation here, long now) {
+    public CompletionStage<List<String>> prepare(LocalState here, long now) {
         surveyed = List.copyOf(requests.keySet());
         settled =
                 afterRemoval.entrySet().stream()
@@ -384,7 +386,7 @@ public final class Repairs implements Duty {
     }
 
     @Override
-    public Stream<Notice> notices() {
+    public Stream<LoggedCondition> conditions() {
         return damage.text() == null ? Stream.of(voteless) : Stream.of(unsafe, postponed, unmarked);
     }
 
@@ -408,7 +410,7 @@ public final class Repairs implements Duty {
     }
 
     @Override
-    public void ended(Step step, Outcome outcome, Situation here, long now) {
+    public void ended(Step step, Outcome outcome, LocalState here, long now) {
         RepairRules.Request request = served;
         isOwnTurn = request != null && !outcome.hasSucceeded();
         if (step instanceof Step.Restart) {
@@ -433,11 +435,11 @@ public final class Repairs implements Duty {
         }
     }
 
-    private void grant(RepairRules.Request request, Situation here) {
+    private void grant(RepairRules.Request request, LocalState here) {
         respond(request, listing(here));
     }
 
-    private static Peers.Response listing(Situation here) {
+    private static Peers.Response listing(LocalState here) {
         String clusterId = MemberIds.text(here.own().clusterId());
         return new Peers.Response(200, MemberJson.writeList(here.members()), clusterId);
     }

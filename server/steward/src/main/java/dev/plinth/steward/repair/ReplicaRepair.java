@@ -1,10 +1,10 @@
 package dev.plinth.steward.repair;
 
 import dev.plinth.server.observability.Log;
-import dev.plinth.steward.rules.Duty;
-import dev.plinth.steward.rules.Notice;
+import dev.plinth.steward.rules.LoggedCondition;
+import dev.plinth.steward.rules.Reconciler;
 import dev.plinth.steward.rules.Step;
-import dev.plinth.steward.survey.Situation;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Survey;
 import java.util.stream.Stream;
 
@@ -12,22 +12,22 @@ import java.util.stream.Stream;
  * Gives up a keyspace's damaged replica, so that the member replaces it. Until the others can do
  * without it, it serves what it can.
  */
-public final class ReplicaRepair implements Duty {
+public final class ReplicaRepair implements Reconciler {
     private final FoundDamage damage;
-    private final Notice refusal;
+    private final LoggedCondition refusal;
 
     public ReplicaRepair(FoundDamage damage, Log log) {
         this.damage = damage;
-        this.refusal = Notice.forOperator("going on with damaged files", log::error);
+        this.refusal = LoggedCondition.forOperator("going on with damaged files", log::error);
     }
 
     @Override
-    public boolean isDue(Situation here, long now) {
+    public boolean isDue(LocalState here, long now) {
         return damage.text() != null;
     }
 
     @Override
-    public boolean needsQuorum(Situation here) {
+    public boolean needsQuorum(LocalState here) {
         return false;
     }
 
@@ -37,7 +37,7 @@ public final class ReplicaRepair implements Duty {
     }
 
     @Override
-    public Stream<Notice> notices() {
+    public Stream<LoggedCondition> conditions() {
         return damage.text() == null ? Stream.empty() : Stream.of(refusal);
     }
 
@@ -47,5 +47,5 @@ public final class ReplicaRepair implements Duty {
     }
 
     @Override
-    public void ended(Step step, Outcome outcome, Situation here, long now) {}
+    public void ended(Step step, Outcome outcome, LocalState here, long now) {}
 }

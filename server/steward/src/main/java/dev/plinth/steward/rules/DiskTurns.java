@@ -61,9 +61,11 @@ public final class DiskTurns {
             }
         }
 
-        /** The same duty, whose long steps need the turn. Lifting an alarm never waits for it. */
-        public Duty around(Duty duty) {
-            return new ForwardingDuty(duty) {
+        /**
+         * The same reconciler, whose long steps need the turn. Lifting an alarm never waits for it.
+         */
+        public Reconciler around(Reconciler reconciler) {
+            return new ForwardingReconciler(reconciler) {
                 @Override
                 public Step decide(Survey survey, long now) {
                     Step step = super.decide(survey, now);

@@ -2,8 +2,8 @@ package dev.plinth.steward.rules;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Report;
-import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
 import java.util.List;
 import java.util.Locale;
@@ -241,7 +241,7 @@ public record Safety(Survey survey) {
                 : flaw(learner);
     }
 
-    // --- chores ---
+    // --- maintenance tasks ---
 
     /**
      * Why the cluster is not well enough for work that can wait; null if it is. All other voters
@@ -280,7 +280,8 @@ public record Safety(Survey survey) {
                 return name + " is catching up";
             }
         }
-        // A chore takes no voter away, so it goes on if nobody can tell what that one stores.
+        // A maintenance task takes no voter away, so it goes on if nobody can tell what that one
+        // stores.
         return knownFlaw(voter);
     }
 
@@ -299,7 +300,7 @@ public record Safety(Survey survey) {
         return member.id() == here().selfId() ? here().own() : survey.reports().of(member);
     }
 
-    private Situation here() {
+    private LocalState here() {
         return survey.here();
     }
 }

@@ -1,7 +1,7 @@
 /**
- * What all features share. A feature is a {@link dev.plinth.steward.rules.Duty}: its rules turn a
- * survey into a {@link dev.plinth.steward.rules.Step}, and {@link dev.plinth.steward.rules.Safety}
- * says whether the cluster can bear that step.
+ * What all features share. A feature is a {@link dev.plinth.steward.rules.Reconciler}: its rules
+ * turn a survey into a {@link dev.plinth.steward.rules.Step}, and {@link
+ * dev.plinth.steward.rules.Safety} says whether the cluster can bear that step.
  */
 @NullMarked
 package dev.plinth.steward.rules;

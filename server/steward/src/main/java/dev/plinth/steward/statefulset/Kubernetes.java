@@ -1,7 +1,7 @@
 package dev.plinth.steward.statefulset;
 
 import dev.plinth.server.observability.Log;
-import dev.plinth.steward.rules.Notice;
+import dev.plinth.steward.rules.LoggedCondition;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
@@ -32,18 +32,19 @@ public final class Kubernetes {
     }
 
     private final Api api;
-    private final Notice sizeFailure;
-    private final Notice replicasFailure;
-    private final Notice readFailure;
-    private final Notice writeFailure;
+    private final LoggedCondition sizeFailure;
+    private final LoggedCondition replicasFailure;
+    private final LoggedCondition readFailure;
+    private final LoggedCondition writeFailure;
 
     Kubernetes(Api api, Log log) {
         this.api = api;
-        this.sizeFailure = new Notice("cannot read the size of the StatefulSet", log::warn);
+        this.sizeFailure =
+                new LoggedCondition("cannot read the size of the StatefulSet", log::warn);
         this.replicasFailure =
-                new Notice("cannot read the size of the replicas' StatefulSet", log::info);
-        this.readFailure = new Notice("cannot read the cluster's ConfigMap", log::warn);
-        this.writeFailure = new Notice("cannot change the cluster's ConfigMap", log::warn);
+                new LoggedCondition("cannot read the size of the replicas' StatefulSet", log::info);
+        this.readFailure = new LoggedCondition("cannot read the cluster's ConfigMap", log::warn);
+        this.writeFailure = new LoggedCondition("cannot change the cluster's ConfigMap", log::warn);
     }
 
     @Nullable SetSize size() {
@@ -68,7 +69,7 @@ public final class Kubernetes {
         return expected.equals(next) || attempt(change, writeFailure) != null;
     }
 
-    private static <T> @Nullable T attempt(Request<T> request, Notice failure) {
+    private static <T> @Nullable T attempt(Request<T> request, LoggedCondition failure) {
         try {
             T result = request.send();
             failure.because("");

@@ -129,7 +129,7 @@ public final class Pod {
     }
 
     /** Whether the pod must wait for a member, because it has none or the cluster removed it. */
-    public boolean needsAdmission(DataDir dir) throws StartException {
+    public boolean needsToJoin(DataDir dir) throws StartException {
         return end == End.REMOVED || !dir.hasWal();
     }
 

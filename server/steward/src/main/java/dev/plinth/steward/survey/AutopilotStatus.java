@@ -15,7 +15,7 @@ public record AutopilotStatus(@Nullable String pausedSince, List<Member> members
     /** Follows {@link #WAITS} unless the wait is part of ordinary work and ends by itself. */
     public static final String NEEDS_OPERATOR = "needs the operator: ";
 
-    /** Begins a note about a chore that waits. */
+    /** Begins a note about a maintenance task that waits. */
     public static final String HOLDS_BACK = "holds back ";
 
     /** The state of one member's autopilot. */

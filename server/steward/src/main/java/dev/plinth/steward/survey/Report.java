@@ -158,7 +158,7 @@ public sealed interface Report {
     /**
      * What a member's autopilot tells the others.
      *
-     * @param hasRoom as {@link Space#hasRoom}
+     * @param hasRoom as {@link DatabaseSpace#hasRoom}
      * @param priority its {@code --leader-priority}
      * @param syncNanos how long a sync of its log typically takes; 0 if unknown
      * @param notes what it does and holds back, for people

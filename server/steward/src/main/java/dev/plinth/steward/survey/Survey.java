@@ -15,7 +15,7 @@ import java.util.stream.Stream;
  *     did not exist in the first survey. Otherwise it is what was committed between half an
  *     election timeout and a whole one ago
  */
-public record Survey(Situation here, boolean hasQuorum, long recentIndex, Reports reports) {
+public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Reports reports) {
 
     /** The leader's report if it has all parts, since a stalled member misses later changes. */
     public Report.Running newestView() {

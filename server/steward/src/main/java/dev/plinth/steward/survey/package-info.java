@@ -1,5 +1,5 @@
 /**
- * What a member can find out: its own {@link dev.plinth.steward.survey.Situation}, and the {@link
+ * What a member can find out: its own {@link dev.plinth.steward.survey.LocalState}, and the {@link
  * dev.plinth.steward.survey.Report} of each other process. Together they are a {@link
  * dev.plinth.steward.survey.Survey}. Nothing here decides or changes anything.
  */

@@ -6,9 +6,9 @@ import dev.plinth.server.replication.member.DependentGroups;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.testing.TestClock;
 import dev.plinth.steward.Steward;
-import dev.plinth.steward.rules.Duty;
+import dev.plinth.steward.rules.Reconciler;
 import dev.plinth.steward.rules.Step;
-import dev.plinth.steward.survey.Situation;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Survey;
 import java.util.List;
 import java.util.Set;
@@ -62,9 +62,9 @@ class DependentsTest {
         return wish.reason().getNow("none");
     }
 
-    private record Wish(Step step, CompletableFuture<String> reason) implements Duty {
+    private record Wish(Step step, CompletableFuture<String> reason) implements Reconciler {
         @Override
-        public boolean isDue(Situation here, long now) {
+        public boolean isDue(LocalState here, long now) {
             return !reason.isDone();
         }
 
@@ -79,7 +79,7 @@ class DependentsTest {
         }
 
         @Override
-        public void ended(Step taken, Outcome outcome, Situation here, long now) {
+        public void ended(Step taken, Outcome outcome, LocalState here, long now) {
             reason.complete("taken");
         }
     }

@@ -11,14 +11,14 @@ import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.testing.AwaitedLines;
 import dev.plinth.server.testing.TestClock;
 import dev.plinth.steward.Controls;
-import dev.plinth.steward.Routes;
 import dev.plinth.steward.Steward;
-import dev.plinth.steward.rules.Duty;
+import dev.plinth.steward.StewardRoutes;
+import dev.plinth.steward.rules.Reconciler;
 import dev.plinth.steward.rules.Step;
+import dev.plinth.steward.survey.DatabaseSpace;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Peers;
 import dev.plinth.steward.survey.Report;
-import dev.plinth.steward.survey.Situation;
-import dev.plinth.steward.survey.Space;
 import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
@@ -77,7 +77,7 @@ final class FakeMember implements Controls, Peers {
             long id,
             long priority,
             boolean wantsVote,
-            @Nullable UnaryOperator<Duty> around) {
+            @Nullable UnaryOperator<Reconciler> around) {
         this.cluster = cluster;
         this.id = id;
 
@@ -89,9 +89,11 @@ final class FakeMember implements Controls, Peers {
         autopilot =
                 around != null
                         ? Autopilot.ofKeyspace(
-                                new Pace(FakeCluster.SECOND), metrics, new Log(sink, ""))
+                                new AutopilotInterval(FakeCluster.SECOND),
+                                metrics,
+                                new Log(sink, ""))
                         : new Autopilot(
-                                new Pace(FakeCluster.SECOND),
+                                new AutopilotInterval(FakeCluster.SECOND),
                                 priority,
                                 wantsVote,
                                 metrics,
@@ -136,12 +138,12 @@ final class FakeMember implements Controls, Peers {
         return new ClusterMember(id, "m" + id, List.of(Long.toString(id)), List.of(), isLearner);
     }
 
-    private Space space() {
-        return new Space(fileMib * MIB, usedMib * MIB, 1000 * MIB);
+    private DatabaseSpace space() {
+        return new DatabaseSpace(fileMib * MIB, usedMib * MIB, 1000 * MIB);
     }
 
     @Override
-    public Situation look() {
+    public LocalState look() {
         Map<Long, Long> connected = new HashMap<>();
         List<ClusterMember> members = new ArrayList<>();
         for (FakeMember each : cluster.members) {
@@ -161,7 +163,7 @@ final class FakeMember implements Controls, Peers {
                         1,
                         isCold ? Set.of(Report.Flag.COLD) : Set.of(),
                         null);
-        return new Situation(
+        return new LocalState(
                 own,
                 appliedIndex,
                 connected,
@@ -212,7 +214,7 @@ final class FakeMember implements Controls, Peers {
         Report report = look().own().with(steward.flags(), autopilot.report(look()));
         return isEtcd
                 ? new Response(404, "")
-                : new Routes(() -> report, null, null).respond(route, "", "").join();
+                : new StewardRoutes(() -> report, null, null).respond(route, "", "").join();
     }
 
     @Override

@@ -16,14 +16,14 @@ import dev.plinth.server.state.storage.RejoinMark;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestClock;
 import dev.plinth.steward.Controls;
-import dev.plinth.steward.Routes;
 import dev.plinth.steward.Steward;
+import dev.plinth.steward.StewardRoutes;
 import dev.plinth.steward.rules.Safety;
 import dev.plinth.steward.rules.Step;
+import dev.plinth.steward.survey.DatabaseSpace;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Peers;
 import dev.plinth.steward.survey.Report;
-import dev.plinth.steward.survey.Situation;
-import dev.plinth.steward.survey.Space;
 import dev.plinth.walio.io.LinuxDisk;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -83,20 +83,20 @@ class RepairsTest {
             String url, PeerRoute route, @Nullable String body, long timeoutNanos) {
         Report report =
                 url.equals(REMOVED_URL) ? new Report.Damaged(9) : report(Long.parseLong(url));
-        return new Routes(() -> report, null, null).respond(route, "", "");
+        return new StewardRoutes(() -> report, null, null).respond(route, "", "");
     }
 
     private final class DamagedMember implements Controls {
         @Override
-        public Situation look() {
-            return new Situation(
+        public LocalState look() {
+            return new LocalState(
                     report(OWN_ID),
                     index,
                     appliedMembers.stream()
                             .collect(Collectors.toMap(ClusterMember::id, _ -> Long.MAX_VALUE)),
                     Map.of(OWN_ID, index),
                     List.of(),
-                    new Space(0, 0, -1),
+                    new DatabaseSpace(0, 0, -1),
                     0,
                     false,
                     0,

@@ -10,7 +10,7 @@ import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.state.storage.DamagedReads;
 import dev.plinth.server.testing.AwaitedLines;
-import dev.plinth.steward.Stewardship;
+import dev.plinth.steward.StewardAssembly;
 import dev.plinth.steward.survey.Report;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.sim.SimulatedDisk;
@@ -41,10 +41,10 @@ class ScrubTest {
     private final List<WholeMember> members = new ArrayList<>();
 
     private Scrub scrub(String... flags) throws Exception {
-        return Objects.requireNonNull(staff(flags).scrub());
+        return Objects.requireNonNull(components(flags).scrub());
     }
 
-    private Stewardship.Staff staff(String... flags) throws Exception {
+    private StewardAssembly.Components components(String... flags) throws Exception {
         Clock clock =
                 new Clock() {
                     @Override
@@ -83,8 +83,9 @@ class ScrubTest {
                                 () -> {},
                                 (_, _, _) -> PeerTransport.NONE));
         members.add(member);
-        return new Stewardship(member.opened().around().config(), null, clock, new Random(1), log)
-                .staff(
+        return new StewardAssembly(
+                        member.opened().around().config(), null, clock, new Random(1), log)
+                .components(
                         member.opened(),
                         new IdleHost(member.transport(), member.cluster()),
                         (_, _, _, _) -> new CompletableFuture<>());
@@ -92,7 +93,7 @@ class ScrubTest {
 
     /** The steward gets no turns here, so it takes no steps. */
     private record IdleHost(PeerTransport transport, ClusterCalls cluster)
-            implements Stewardship.Host {
+            implements StewardAssembly.Host {
         @Override
         public Executor computations() {
             return Runnable::run;
@@ -110,8 +111,8 @@ class ScrubTest {
         }
     }
 
-    private static boolean reportsDamage(Stewardship.Staff staff) {
-        return ((Report.Running) staff.routes().reports().get()).is(Report.Flag.DAMAGED);
+    private static boolean reportsDamage(StewardAssembly.Components components) {
+        return ((Report.Running) components.routes().reports().get()).is(Report.Flag.DAMAGED);
     }
 
     private void readDamagedPage() {
@@ -134,30 +135,30 @@ class ScrubTest {
     /** Nothing would repair it any more, and the others would wait for it until its restart. */
     @Test
     void memberIsSoundAgainAfterAPassWithoutDamage() throws Exception {
-        Stewardship.Staff staff = staff("--scrub-interval=1h", "--scrub-rate=0");
-        Scrub scrub = Objects.requireNonNull(staff.scrub());
+        StewardAssembly.Components components = components("--scrub-interval=1h", "--scrub-rate=0");
+        Scrub scrub = Objects.requireNonNull(components.scrub());
         readDamagedPage();
-        assertThat(reportsDamage(staff)).isTrue();
+        assertThat(reportsDamage(components)).isTrue();
         pass(1, 1, scrub);
-        assertThat(reportsDamage(staff)).isTrue();
+        assertThat(reportsDamage(components)).isTrue();
 
         pass(HOUR / 60, 20, scrub);
         assertThat(lines.has(SCRUBBED)).isTrue();
-        assertThat(reportsDamage(staff)).isFalse();
+        assertThat(reportsDamage(components)).isFalse();
     }
 
     @Test
     void passDoesNotClearDamageThatAReaderMetMeanwhile() throws Exception {
-        Stewardship.Staff staff = staff("--scrub-interval=1h", "--scrub-rate=0");
-        Scrub scrub = Objects.requireNonNull(staff.scrub());
+        StewardAssembly.Components components = components("--scrub-interval=1h", "--scrub-rate=0");
+        Scrub scrub = Objects.requireNonNull(components.scrub());
         pass(HOUR / 60, 1, scrub);
         readDamagedPage();
         pass(HOUR / 60, 20, scrub);
         assertThat(lines.has(SCRUBBED)).isFalse();
-        assertThat(reportsDamage(staff)).isTrue();
+        assertThat(reportsDamage(components)).isTrue();
 
         pass(HOUR / 10, 20, scrub);
-        assertThat(reportsDamage(staff)).isFalse();
+        assertThat(reportsDamage(components)).isFalse();
     }
 
     @ParameterizedTest

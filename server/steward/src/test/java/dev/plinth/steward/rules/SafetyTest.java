@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.api.etcdserverpb.AlarmMember;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Reports;
-import dev.plinth.steward.survey.Situation;
 import dev.plinth.steward.survey.Survey;
 import dev.plinth.steward.survey.Surveys;
 import java.util.HashSet;
@@ -160,7 +160,7 @@ class SafetyTest {
     private static Safety atFollower(
             String pattern, Map<Long, Long> storedAtLeader, long... suspects) {
         Survey survey = safety(pattern).survey();
-        Situation here = survey.here();
+        LocalState here = survey.here();
         Report.Running own = here.own();
         Map<String, Report> reports = new TreeMap<>(survey.reports().byUrl());
         reports.computeIfPresent(
@@ -169,8 +169,8 @@ class SafetyTest {
                         it instanceof Report.Running leader
                                 ? leader.telling(storedAtLeader, List.of())
                                 : it);
-        Situation follower =
-                new Situation(
+        LocalState follower =
+                new LocalState(
                         new Report.Running(
                                 7,
                                 1,
@@ -212,7 +212,7 @@ class SafetyTest {
 
     /** The last pod of a rollback to release 0.4.0 is in this situation. */
     @Test
-    void voterWhoseDiskNobodyKnowsHoldsUpNoPodAndNoChore() {
+    void voterWhoseDiskNobodyKnowsHoldsUpNoPodAndNoMaintenance() {
         assertThat(atFollower("UEE", Map.of()).objection(new Step.Stop())).isNull();
         assertThat(atFollower("UEE", Map.of()).trouble(0)).isNull();
     }

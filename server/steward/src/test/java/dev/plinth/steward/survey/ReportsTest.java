@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonParser;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.state.cluster.ClusterMember;
-import dev.plinth.steward.Routes;
+import dev.plinth.steward.StewardRoutes;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -47,7 +47,7 @@ class ReportsTest {
     }
 
     private static Peers.Response respond(Report report, String podUrl, PeerRoute route) {
-        return new Routes(() -> report, podUrl, null).respond(route, "", "").join();
+        return new StewardRoutes(() -> report, podUrl, null).respond(route, "", "").join();
     }
 
     @Test

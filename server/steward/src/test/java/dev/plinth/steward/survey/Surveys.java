@@ -12,8 +12,8 @@ public final class Surveys {
     /** A survey with a quorum, in which the members that have caught up have the asker's index. */
     public static Survey of(
             Report.Running own, Set<Long> connected, Set<Long> caughtUp, Reports reports) {
-        Situation here =
-                new Situation(
+        LocalState here =
+                new LocalState(
                         own,
                         own.index(),
                         connected.stream().collect(Collectors.toMap(id -> id, _ -> Long.MAX_VALUE)),
@@ -26,7 +26,7 @@ public final class Surveys {
                                                                 ? own.index()
                                                                 : 0)),
                         List.of(),
-                        new Space(0, 0, -1),
+                        new DatabaseSpace(0, 0, -1),
                         0,
                         false,
                         0,

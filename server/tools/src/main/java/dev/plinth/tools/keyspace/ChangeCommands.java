@@ -3,8 +3,8 @@ package dev.plinth.tools.keyspace;
 import dev.plinth.cli.CommandFailure;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
-import dev.plinth.keyspaces.admin.Change;
-import dev.plinth.keyspaces.admin.Change.Action;
+import dev.plinth.keyspaces.admin.ChangeRequest;
+import dev.plinth.keyspaces.admin.ChangeRequest.Action;
 import dev.plinth.keyspaces.admin.KeyspaceEntry;
 import dev.plinth.keyspaces.admin.Lookup;
 import dev.plinth.keyspaces.admin.MainAccess;
@@ -12,10 +12,10 @@ import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.MemberReport.Detail;
 import dev.plinth.keyspaces.admin.Outcome;
 import dev.plinth.keyspaces.admin.ReplicaReport;
+import dev.plinth.keyspaces.catalog.AccessPolicy;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.catalog.Policy;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.tools.client.CallFailure;
 import dev.plinth.tools.client.EtcdClient;
@@ -61,8 +61,9 @@ final class ChangeCommands {
     }
 
     void create() throws CommandFailure, ToolFailure, CallFailure, IOException {
-        Change.Settings settings =
-                new Change.Settings(Address.NONE, input.address(Address.NONE), input.quotaBytes());
+        ChangeRequest.Settings settings =
+                new ChangeRequest.Settings(
+                        Address.NONE, input.address(Address.NONE), input.quotaBytes());
         if (settings.address().equals(Address.NONE)) {
             throw new CommandFailure(
                     "clients need a way to reach it: give --port, --server-name or --client-name");
@@ -77,7 +78,7 @@ final class ChangeCommands {
         if (flags.isOn("if-missing") && acceptsExisting(first, settings)) {
             return;
         }
-        Change change = change(Action.CREATE, input.id(), settings, 0);
+        ChangeRequest change = change(Action.CREATE, input.id(), settings, 0);
         ChangeSubmitter proposal = new ChangeSubmitter(run, members, first);
         Outcome outcome;
         try (PreparedSnapshot snapshot = flags.isGiven("from") ? snapshot() : null) {
@@ -101,7 +102,7 @@ final class ChangeCommands {
     }
 
     /** Returns false if there is no such keyspace. Waits for one that is being created. */
-    private boolean acceptsExisting(Response<MemberReport> first, Change.Settings wanted)
+    private boolean acceptsExisting(Response<MemberReport> first, ChangeRequest.Settings wanted)
             throws CallFailure, ToolFailure {
         var end = ChangeSubmitter.end(flags);
         for (MemberReport report = first.document(); ; report = first().document()) {
@@ -133,7 +134,7 @@ final class ChangeCommands {
 
     void update() throws CommandFailure, ToolFailure, CallFailure, RefusedException {
         boolean isMain = name.equals(Catalog.MAIN);
-        List<Policy.Decision> decisions = input.decisions();
+        List<AccessPolicy.Decision> decisions = input.decisions();
         if (decisions.isEmpty()
                 && Stream.of("port", "quota", "server-name", "client-name")
                         .flatMap(flag -> Stream.of(flag, "add-" + flag, "remove-" + flag))
@@ -159,8 +160,12 @@ final class ChangeCommands {
             quota = quota == 0 ? entry.quotaBytes() : quota;
         }
         Address after = isMain ? input.address(before) : input.ofKeyspace(before);
-        Change change =
-                change(Action.UPDATE, "", new Change.Settings(before, after, quota, decisions), 0);
+        ChangeRequest change =
+                change(
+                        Action.UPDATE,
+                        "",
+                        new ChangeRequest.Settings(before, after, quota, decisions),
+                        0);
         ChangeSubmitter proposal = new ChangeSubmitter(run, members, first);
         if (!after.equals(before) || !decisions.isEmpty()) {
             proposal.check(change);
@@ -214,7 +219,7 @@ final class ChangeCommands {
     void undelete() throws CommandFailure, ToolFailure, CallFailure {
         requireKeyspace();
         Response<MemberReport> first = first();
-        Change change = change(Action.UNDELETE, input.id(), null, 0);
+        ChangeRequest change = change(Action.UNDELETE, input.id(), null, 0);
         ChangeSubmitter proposal = new ChangeSubmitter(run, members, first);
         proposal.check(change);
         Outcome outcome = proposal.make(change);
@@ -374,9 +379,9 @@ final class ChangeCommands {
         return new PreparedSnapshot(flags, run.console(), run.environment(), run.directory());
     }
 
-    private Change change(
-            Action action, String id, Change.@Nullable Settings settings, long keepMillis) {
-        return new Change(
+    private ChangeRequest change(
+            Action action, String id, ChangeRequest.@Nullable Settings settings, long keepMillis) {
+        return new ChangeRequest(
                 action,
                 name,
                 id,

@@ -2,7 +2,7 @@ package dev.plinth.tools.keyspace;
 
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
-import dev.plinth.keyspaces.admin.Change;
+import dev.plinth.keyspaces.admin.ChangeRequest;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.MainAccess;
 import dev.plinth.keyspaces.admin.MemberReport;
@@ -28,7 +28,7 @@ record ChangeSubmitter(
     private static final long PATIENCE_MILLIS = 10_000;
 
     /** Each member has its own ports, certificate, disk and clients. */
-    void check(Change change) throws CallFailure {
+    void check(ChangeRequest change) throws CallFailure {
         List<MemberReport.Member> all = maker.document().members();
         MemberConnections.Survey<Outcome> survey =
                 members.askAll(
@@ -67,7 +67,7 @@ record ChangeSubmitter(
         }
     }
 
-    Outcome make(Change change) throws CallFailure, ToolFailure {
+    Outcome make(ChangeRequest change) throws CallFailure, ToolFailure {
         try {
             return members.call(
                     maker.endpoint(),
@@ -95,14 +95,14 @@ record ChangeSubmitter(
      *
      * @param revision that of the snapshot, for a restore
      */
-    Outcome make(Change change, Path snapshot, long revision)
+    Outcome make(ChangeRequest change, Path snapshot, long revision)
             throws CallFailure, ToolFailure, IOException {
         long bytes = Files.size(snapshot);
-        check(change.with(new Change.Content("", bytes, revision)));
+        check(change.with(new ChangeRequest.Content("", bytes, revision)));
         try (SnapshotTransfer transfer = new SnapshotTransfer(run, members, maker.endpoint())) {
             String upload = transfer.upload(snapshot, bytes);
             run.console().error("the snapshot is uploaded; waiting for the members");
-            return make(change.with(new Change.Content(upload, bytes, revision)));
+            return make(change.with(new ChangeRequest.Content(upload, bytes, revision)));
         }
     }
 

@@ -2,8 +2,8 @@ package dev.plinth.tools.keyspace;
 
 import dev.plinth.cli.CommandFailure;
 import dev.plinth.cli.ParsedFlags;
+import dev.plinth.keyspaces.catalog.AccessPolicy.Decision;
 import dev.plinth.keyspaces.catalog.Address;
-import dev.plinth.keyspaces.catalog.Policy.Decision;
 import dev.plinth.text.GoDuration;
 import dev.plinth.tools.diagnostics.Layout;
 import java.math.BigDecimal;

@@ -1,8 +1,8 @@
 package dev.plinth.tools.keyspace;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.keyspaces.admin.ChunkJson;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
-import dev.plinth.keyspaces.admin.PieceText;
 import dev.plinth.keyspaces.admin.SnapshotDigest;
 import dev.plinth.keyspaces.admin.Transfer;
 import dev.plinth.keyspaces.admin.Transfer.Action;
@@ -47,7 +47,7 @@ final class SnapshotTransfer implements AutoCloseable {
                 if (piece.length == 0) {
                     throw new IOException(file + " has become shorter during the upload");
                 }
-                var _ = step(Action.WRITE_PIECE, sent, PieceText.base64Of(piece));
+                var _ = step(Action.WRITE_PIECE, sent, ChunkJson.base64Of(piece));
                 sent += piece.length;
                 progress.update(sent, bytes);
             }
@@ -119,7 +119,7 @@ final class SnapshotTransfer implements AutoCloseable {
             return members.call(
                     endpoint,
                     KeyspaceCalls.TRANSFER,
-                    PieceText.paste(new Transfer(action, run.name(), id, bytes, ""), base64),
+                    ChunkJson.paste(new Transfer(action, run.name(), id, bytes, ""), base64),
                     Transfer.Progress.class,
                     MemberRequests.deadline(
                             run.flags(), action == Action.CANCEL ? 0 : PATIENCE_MILLIS));

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.diagnostics.Diagnosis.Severity;
-import dev.plinth.steward.rules.Notice;
+import dev.plinth.steward.rules.LoggedCondition;
 import dev.plinth.steward.survey.AutopilotStatus;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -16,7 +16,7 @@ class StewardFindingsTest {
                 id, "m" + id, AutopilotStatus.State.ACTIVE, List.of(notes));
     }
 
-    private static String waits(Notice notice, String reason) {
+    private static String waits(LoggedCondition notice, String reason) {
         notice.because(reason);
         return AutopilotStatus.WAITS + notice.text();
     }
@@ -32,10 +32,10 @@ class StewardFindingsTest {
                         member(
                                 "1",
                                 waits(
-                                        Notice.forOperator("not repaired", (_, _) -> {}),
+                                        LoggedCondition.forOperator("not repaired", (_, _) -> {}),
                                         "m2 is damaged"),
                                 waits(
-                                        new Notice("no voter yet", (_, _) -> {}),
+                                        new LoggedCondition("no voter yet", (_, _) -> {}),
                                         "m3 is catching up"),
                                 AutopilotStatus.HOLDS_BACK + "defragment: m2 is down",
                                 "last: defragment"));

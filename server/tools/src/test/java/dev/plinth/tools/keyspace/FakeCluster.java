@@ -1,22 +1,22 @@
 package dev.plinth.tools.keyspace;
 
 import com.google.protobuf.StringValue;
-import dev.plinth.keyspaces.admin.Doors;
+import dev.plinth.keyspaces.admin.ClientListeners;
 import dev.plinth.keyspaces.admin.KeyspaceAdmin;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.Transfer;
+import dev.plinth.keyspaces.catalog.AccessPolicy;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.Keyspace.State;
-import dev.plinth.keyspaces.catalog.Policy;
-import dev.plinth.keyspaces.entrance.Choice;
-import dev.plinth.keyspaces.entrance.Rules;
-import dev.plinth.keyspaces.entrance.Visitor;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.keyspaces.replica.Replicas;
+import dev.plinth.keyspaces.routing.ClientInfo;
+import dev.plinth.keyspaces.routing.RoutingDecision;
+import dev.plinth.keyspaces.routing.RoutingRules;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.api.TestStore;
@@ -109,15 +109,15 @@ final class FakeCluster implements AutoCloseable {
     }
 
     /** The clock of deletions stands at 1970. */
-    final class Member implements KeyspaceControl, LocalKeyspaces, Doors {
+    final class Member implements KeyspaceControl, LocalKeyspaces, ClientListeners {
         final long id;
         final Path folder;
         final TestStore main;
         final Map<Long, FakeReplica> running = new ConcurrentHashMap<>();
         final Map<Long, String> troubles = new ConcurrentHashMap<>();
         final Map<Integer, String> closedPorts = new ConcurrentHashMap<>();
-        final List<Visitor> visitors = new CopyOnWriteArrayList<>();
-        final List<Visitor> tenants = new CopyOnWriteArrayList<>();
+        final List<ClientInfo> visitors = new CopyOnWriteArrayList<>();
+        final List<ClientInfo> tenants = new CopyOnWriteArrayList<>();
         final List<Long> repaired = new CopyOnWriteArrayList<>();
         final Set<Long> stored = ConcurrentHashMap.newKeySet();
         volatile boolean hasTls = true;
@@ -283,7 +283,7 @@ final class FakeCluster implements AutoCloseable {
         }
 
         @Override
-        public CompletionStage<Void> decide(Policy.Decision decision) {
+        public CompletionStage<Void> decide(AccessPolicy.Decision decision) {
             catalog = catalog.with(catalog.policy().after(decision));
             return CompletableFuture.completedStage(null);
         }
@@ -374,15 +374,15 @@ final class FakeCluster implements AutoCloseable {
 
         @Override
         public List<Names> lockedOut(Catalog next) {
-            Rules rules = new Rules(next, List.of(url));
+            RoutingRules rules = new RoutingRules(next, List.of(url));
             return visitors.stream()
-                    .filter(visitor -> !rules.choose(visitor).equals(Choice.MAIN))
-                    .map(visitor -> new Names(visitor.serverName(), visitor.clientName()))
+                    .filter(clientInfo -> !rules.choose(clientInfo).equals(RoutingDecision.MAIN))
+                    .map(clientInfo -> new Names(clientInfo.serverName(), clientInfo.clientName()))
                     .toList();
         }
 
         @Override
-        public List<Visitor> tenants() {
+        public List<ClientInfo> tenants() {
             return tenants;
         }
 

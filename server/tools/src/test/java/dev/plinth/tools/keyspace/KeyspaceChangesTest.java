@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
-import dev.plinth.keyspaces.entrance.Visitor;
+import dev.plinth.keyspaces.routing.ClientInfo;
 import dev.plinth.tools.diagnostics.Ctl;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -87,8 +87,8 @@ class KeyspaceChangesTest extends OnFakeCluster {
 
     @Test
     void theFirstNameShutsNoClientOfAnyMemberOut() {
-        first.visitors.add(new Visitor(0, "one.db.example", "", false));
-        second.visitors.add(new Visitor(0, "two.db.example", "", false));
+        first.visitors.add(new ClientInfo(0, "one.db.example", "", false));
+        second.visitors.add(new ClientInfo(0, "two.db.example", "", false));
         String remedy =
                 "update main --add-server-name one.db.example --add-server-name two.db.example";
         assertThat(failing("create shop --server-name shop.db.example"))
@@ -107,8 +107,8 @@ class KeyspaceChangesTest extends OnFakeCluster {
     void noChangeTakesConnectedClientsFromTheirKeyspace() {
         keyspace("create shop --server-name shop.db.example --client-name shop");
         keyspace("create events --port 3000");
-        second.tenants.add(new Visitor(0, "", "shop", false));
-        second.tenants.add(new Visitor(3000, "", "blog", false));
+        second.tenants.add(new ClientInfo(0, "", "shop", false));
+        second.tenants.add(new ClientInfo(3000, "", "blog", false));
         Catalog before = cluster.catalog;
         assertThat(failing("create empty --client-name shop"))
                 .contains("client name shop: from shop to empty", "--force");
@@ -155,7 +155,7 @@ class KeyspaceChangesTest extends OnFakeCluster {
         assertThat(keyspace("update main --admit all"))
                 .containsPattern("Every client .* gains access to the main store");
         assertThat(ctl("keyspace list").err()).contains("--admit listed");
-        second.visitors.add(new Visitor(0, "", "kube", false));
+        second.visitors.add(new ClientInfo(0, "", "kube", false));
         assertThat(failing("update main --admit listed")).contains("--add-client-name kube");
     }
 
@@ -164,7 +164,7 @@ class KeyspaceChangesTest extends OnFakeCluster {
         keyspace("create old --port 3000");
         keyspace("delete old --confirm old");
         keyspace("create shop --port 3000");
-        second.tenants.add(new Visitor(3000, "", "", false));
+        second.tenants.add(new ClientInfo(3000, "", "", false));
         keyspace("update shop --port 3001");
         assertThat(keyspace("list")).contains("3001");
     }

@@ -1,8 +1,8 @@
 package dev.plinth.keyspaces.links.sockets;
 
-import dev.plinth.keyspaces.links.Connection;
-import dev.plinth.keyspaces.links.Dialer;
-import dev.plinth.keyspaces.links.Lane;
+import dev.plinth.keyspaces.links.LinkConnection;
+import dev.plinth.keyspaces.links.LinkDialer;
+import dev.plinth.keyspaces.links.LinkLane;
 import dev.plinth.keyspaces.links.Links;
 import dev.plinth.server.handshake.HandshakeErrors;
 import dev.plinth.server.observability.Log;
@@ -39,7 +39,7 @@ import java.util.function.Supplier;
  * protocol of their frames. It names the main store's cluster and both members. Only for the event
  * loop.
  */
-final class LinkHandshake implements Dialer {
+final class LinkHandshake implements LinkDialer {
     static final String PATH = KeyspacePaths.PREFIX + "link";
 
     /** Changes with the frames. A caller may offer several versions. */
@@ -103,15 +103,15 @@ final class LinkHandshake implements Dialer {
 
     private void upgrade(PeerExchange exchange, Links links, long from) {
         long sessionId;
-        Lane lane;
+        LinkLane lane;
         try {
             sessionId = Long.parseLong(exchange.headers().get(SESSION, ""));
-            lane = Lane.valueOf(exchange.headers().get(LANE, ""));
+            lane = LinkLane.valueOf(exchange.headers().get(LANE, ""));
         } catch (IllegalArgumentException _) {
             exchange.refuse(400, "invalid " + SESSION + " or " + LANE);
             return;
         }
-        Connection connection = links.accept(from, sessionId, lane);
+        LinkConnection connection = links.accept(from, sessionId, lane);
         if (connection == null) {
             exchange.refuse(CONFLICT, "this connection belongs to no link");
             return;
@@ -122,7 +122,7 @@ final class LinkHandshake implements Dialer {
     }
 
     @Override
-    public void dial(String text, Connection connection) {
+    public void dial(String text, LinkConnection connection) {
         PeerUrl url = PeerUrl.of(text);
         Future<Channel> connecting;
         try {
@@ -134,7 +134,7 @@ final class LinkHandshake implements Dialer {
         result.addListener(_ -> loop.execute(() -> connected(result, url, connection)));
     }
 
-    private void connected(Future<Channel> result, PeerUrl url, Connection connection) {
+    private void connected(Future<Channel> result, PeerUrl url, LinkConnection connection) {
         if (!result.isSuccess()) {
             String reason = String.valueOf(result.cause().getMessage());
             if (result.cause() instanceof ConnectException
@@ -164,10 +164,10 @@ final class LinkHandshake implements Dialer {
     /** Waits for the response to a request of this member. */
     private final class Attempt extends ChannelInboundHandlerAdapter {
         private final PeerUrl url;
-        private final Connection connection;
+        private final LinkConnection connection;
         private boolean isSwitching;
 
-        Attempt(PeerUrl url, Connection connection) {
+        Attempt(PeerUrl url, LinkConnection connection) {
             this.url = url;
             this.connection = connection;
         }

@@ -146,7 +146,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
                         members,
                         dialer.sharingConnections(),
                         settings.snapshotBytesPerSecond(),
-                        new FewAtOnce(
+                        new TaskLimiter(
                                 settings.isSnapshotRateFixed() ? 1 : SNAPSHOTS_MAX, transfers),
                         transfers,
                         clock);

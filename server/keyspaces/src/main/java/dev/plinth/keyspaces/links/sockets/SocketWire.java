@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.links.sockets;
 
-import dev.plinth.keyspaces.links.Connection;
-import dev.plinth.keyspaces.links.Wire;
+import dev.plinth.keyspaces.links.LinkConnection;
+import dev.plinth.keyspaces.links.LinkWire;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.handshake.HandshakeErrors;
 import io.netty.buffer.ByteBuf;
@@ -13,12 +13,12 @@ import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.util.ReferenceCountUtil;
 
 /** Joins a socket that has left HTTP behind with its connection. Only for the event loop. */
-final class SocketWire extends ChannelInboundHandlerAdapter implements Wire {
+final class SocketWire extends ChannelInboundHandlerAdapter implements LinkWire {
     private final Channel channel;
-    private final Connection connection;
+    private final LinkConnection connection;
     private boolean isBroken;
 
-    SocketWire(Channel channel, Connection connection) {
+    SocketWire(Channel channel, LinkConnection connection) {
         this.channel = channel;
         this.connection = connection;
         if (channel instanceof EpollSocketChannel) {

@@ -1,7 +1,7 @@
 package dev.plinth.lab.torture.cluster;
 
 import com.google.protobuf.StringValue;
-import dev.plinth.keyspaces.admin.Change;
+import dev.plinth.keyspaces.admin.ChangeRequest;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.admin.Outcome;
@@ -43,27 +43,28 @@ public record KeyspaceApi(TortureMember member) {
     }
 
     public Outcome create(String name, int port) throws IOException {
-        Change.Settings settings = new Change.Settings(Address.NONE, at(port), QUOTA_BYTES);
-        return change(Change.Action.CREATE, name, "", settings, Duration.ZERO);
+        ChangeRequest.Settings settings =
+                new ChangeRequest.Settings(Address.NONE, at(port), QUOTA_BYTES);
+        return change(ChangeRequest.Action.CREATE, name, "", settings, Duration.ZERO);
     }
 
     public Outcome update(String name, Address before, int port, long quotaBytes)
             throws IOException {
-        Change.Settings settings = new Change.Settings(before, at(port), quotaBytes);
-        return change(Change.Action.UPDATE, name, "", settings, Duration.ZERO);
+        ChangeRequest.Settings settings = new ChangeRequest.Settings(before, at(port), quotaBytes);
+        return change(ChangeRequest.Action.UPDATE, name, "", settings, Duration.ZERO);
     }
 
     public Outcome delete(String name, String id, Duration keep) throws IOException {
-        return change(Change.Action.DELETE, name, id, null, keep);
+        return change(ChangeRequest.Action.DELETE, name, id, null, keep);
     }
 
     public Outcome undelete(String name, String id) throws IOException {
-        return change(Change.Action.UNDELETE, name, id, null, Duration.ZERO);
+        return change(ChangeRequest.Action.UNDELETE, name, id, null, Duration.ZERO);
     }
 
     /** Replaces this member's replica. */
     public Outcome repair(String name) throws IOException {
-        return change(Change.Action.REPAIR, name, "", null, Duration.ZERO);
+        return change(ChangeRequest.Action.REPAIR, name, "", null, Duration.ZERO);
     }
 
     private static Address at(int port) {
@@ -71,14 +72,15 @@ public record KeyspaceApi(TortureMember member) {
     }
 
     private Outcome change(
-            Change.Action action,
+            ChangeRequest.Action action,
             String name,
             String id,
-            Change.@Nullable Settings settings,
+            ChangeRequest.@Nullable Settings settings,
             Duration keep)
             throws IOException {
-        Change change =
-                new Change(action, name, id, settings, keep.toMillis(), null, List.of(""), false);
+        ChangeRequest change =
+                new ChangeRequest(
+                        action, name, id, settings, keep.toMillis(), null, List.of(""), false);
         return call(KeyspaceCalls.CHANGE, change, CHANGE_LIMIT, Outcome.class);
     }
 

@@ -3,9 +3,9 @@ package dev.plinth.server.sim.keyspaces;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.entrance.Choice;
-import dev.plinth.keyspaces.entrance.Rules;
-import dev.plinth.keyspaces.entrance.Visitor;
+import dev.plinth.keyspaces.routing.ClientInfo;
+import dev.plinth.keyspaces.routing.RoutingDecision;
+import dev.plinth.keyspaces.routing.RoutingRules;
 import dev.plinth.server.sim.Violation;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -18,8 +18,8 @@ import java.util.stream.Stream;
 
 /**
  * Checks that no step widens access by itself. After each change of the catalog, it tries every
- * certificate at every port and server name, with the rules of the entrance. Each client that gains
- * a store needs a command of the operator that asks for just that, and that has not ended.
+ * certificate at every port and server name, with the rules of the front end. Each client that
+ * gains a store needs a command of the operator that asks for just that, and that has not ended.
  */
 final class AccessCheck {
     /** The names that the operator gives out. */
@@ -96,13 +96,13 @@ final class AccessCheck {
     }
 
     private static Set<Access> admitted(Catalog catalog) {
-        Rules rules = new Rules(catalog, List.of());
+        RoutingRules rules = new RoutingRules(catalog, List.of());
         Set<Access> all = new LinkedHashSet<>();
         for (String client : Stream.concat(CLIENTS.stream(), Stream.of(STRANGER)).toList()) {
-            for (Visitor visitor : waysIn(catalog, client)) {
-                switch (rules.choose(visitor)) {
-                    case Choice.Main _ -> all.add(new Access(client, Catalog.MAIN));
-                    case Choice.To(Keyspace keyspace)
+            for (ClientInfo clientInfo : waysIn(catalog, client)) {
+                switch (rules.choose(clientInfo)) {
+                    case RoutingDecision.Main _ -> all.add(new Access(client, Catalog.MAIN));
+                    case RoutingDecision.To(Keyspace keyspace)
                             when keyspace.state() != Keyspace.State.DELETED ->
                             all.add(new Access(client, keyspace.name()));
                     default -> {}
@@ -112,13 +112,13 @@ final class AccessCheck {
         return all;
     }
 
-    private static List<Visitor> waysIn(Catalog catalog, String client) {
-        List<Visitor> ways = new ArrayList<>(List.of(new Visitor(0, "", client, false)));
+    private static List<ClientInfo> waysIn(Catalog catalog, String client) {
+        List<ClientInfo> ways = new ArrayList<>(List.of(new ClientInfo(0, "", client, false)));
         for (Keyspace keyspace : catalog.keyspaces()) {
-            ways.add(new Visitor(keyspace.address().port(), "", client, false));
+            ways.add(new ClientInfo(keyspace.address().port(), "", client, false));
             keyspace.address()
                     .serverNames()
-                    .forEach(name -> ways.add(new Visitor(0, name, client, false)));
+                    .forEach(name -> ways.add(new ClientInfo(0, name, client, false)));
         }
         return ways;
     }

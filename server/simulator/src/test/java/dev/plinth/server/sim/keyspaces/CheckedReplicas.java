@@ -13,7 +13,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** Passes a keeper's work on to the real replicas, and checks what it does to their files. */
+/** Passes a controller's work on to the real replicas, and checks what it does to their files. */
 record CheckedReplicas(KeyspaceProcess process, Replicas real) implements Replicas {
     private Tenant tenant(long clusterId) {
         return process.world.tenant(clusterId);

@@ -1,12 +1,12 @@
 package dev.plinth.server.sim.keyspaces;
 
-import dev.plinth.keyspaces.admin.Doors;
+import dev.plinth.keyspaces.admin.ClientListeners;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.entrance.Visitor;
 import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.keyspaces.routing.ClientInfo;
 import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.sim.SimulatedMember;
@@ -23,7 +23,7 @@ final class DoctorCheck {
     private static final long PAUSE_NANOS_MAX = 3 * SimulationOptions.SECOND;
 
     /** The client ports, which are not simulated, and have no trouble. */
-    static final class OpenDoors implements Doors {
+    static final class OpenListeners implements ClientListeners {
         @Override
         public boolean hasTls() {
             return true;
@@ -50,7 +50,7 @@ final class DoctorCheck {
         }
 
         @Override
-        public List<Visitor> tenants() {
+        public List<ClientInfo> tenants() {
             return List.of();
         }
 

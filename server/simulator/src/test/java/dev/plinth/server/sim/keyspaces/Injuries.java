@@ -134,7 +134,7 @@ final class Injuries {
                 || (keyspace.state() != Keyspace.State.CREATING
                         && keyspace.origin().unconfirmed().isEmpty()
                         && (keyspace.state() == Keyspace.State.ACTIVE
-                                || keyspace.seats().values().stream()
+                                || keyspace.assignments().values().stream()
                                         .noneMatch(world.tenant(keyspace.clusterId())::isDamaged)));
     }
 

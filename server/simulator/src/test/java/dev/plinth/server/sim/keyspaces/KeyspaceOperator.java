@@ -1,10 +1,10 @@
 package dev.plinth.server.sim.keyspaces;
 
 import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.keyspaces.catalog.AccessPolicy.Decision;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.keyspaces.catalog.Policy.Decision;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.server.sim.OpenCalls;
 import dev.plinth.server.sim.SimulatedMember;

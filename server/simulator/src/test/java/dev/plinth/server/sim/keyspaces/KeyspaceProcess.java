@@ -3,17 +3,17 @@ package dev.plinth.server.sim.keyspaces;
 import com.google.protobuf.StringValue;
 import dev.plinth.keyspaces.admin.KeyspaceAdmin;
 import dev.plinth.keyspaces.catalog.CatalogStore;
-import dev.plinth.keyspaces.keeper.Keeper;
-import dev.plinth.keyspaces.keeper.KeptKeyspaces;
-import dev.plinth.keyspaces.keeper.MemberCatalog;
-import dev.plinth.keyspaces.keeper.NewKeyspaces;
+import dev.plinth.keyspaces.controller.ControllerState;
+import dev.plinth.keyspaces.controller.MemberCatalog;
+import dev.plinth.keyspaces.controller.PendingCreations;
+import dev.plinth.keyspaces.controller.ReplicaController;
 import dev.plinth.keyspaces.links.Links;
 import dev.plinth.keyspaces.local.KeyspaceControl;
-import dev.plinth.keyspaces.members.Members;
+import dev.plinth.keyspaces.membership.MembershipController;
 import dev.plinth.keyspaces.replica.MemberReplicas;
 import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.keyspaces.replica.ReplicaContext;
 import dev.plinth.keyspaces.replica.ReplicaNetwork;
-import dev.plinth.keyspaces.replica.ReplicaSurroundings;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.AgentRunner;
 import dev.plinth.server.boot.WholeMember;
@@ -34,7 +34,7 @@ import dev.plinth.server.sim.Violation;
 import dev.plinth.server.sim.backup.KeyspaceBackups;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.threads.CallThreads;
-import dev.plinth.steward.Stewardship;
+import dev.plinth.steward.StewardAssembly;
 import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import io.grpc.MethodDescriptor;
@@ -55,8 +55,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What one process of a member runs for its keyspaces, wired as in {@code MemberKeyspaces} and
- * {@code RunningKeyspaces}, with its steward and its backups. Sockets, threads and the entrance are
- * missing.
+ * {@code RunningKeyspaces}, with its steward and its backups. Sockets, threads and the front end
+ * are missing.
  */
 final class KeyspaceProcess {
     private static final Path ROOT = Path.of("/");
@@ -65,7 +65,11 @@ final class KeyspaceProcess {
     private static final int PARALLELISM = 2;
 
     /** The parts that start with the first keyspace. */
-    record Parts(Links links, MemberReplicas replicas, KeyspaceControl control, Members members) {}
+    record Parts(
+            Links links,
+            MemberReplicas replicas,
+            KeyspaceControl control,
+            MembershipController members) {}
 
     final World world;
     final SimulatedMember machine;
@@ -79,7 +83,7 @@ final class KeyspaceProcess {
     private final WholeMember member;
     private final Surroundings around;
     private final MemberCatalog catalog;
-    private final KeptKeyspaces view;
+    private final ControllerState view;
     private final Queue<Runnable> linkTasks = new ArrayDeque<>();
     private final Map<Long, LocalClient> clients = new HashMap<>();
     private final @Nullable ProcessSteward steward;
@@ -103,7 +107,7 @@ final class KeyspaceProcess {
                         main.metrics(),
                         world.log(machine));
         threads = new SimulatedThreads(this, (_, _) -> {}).calls();
-        steward = world.plan.hasSteward() ? new ProcessSteward(this, stewardship()) : null;
+        steward = world.plan.hasSteward() ? new ProcessSteward(this, assembly()) : null;
         backups =
                 world.plan.hasBackup()
                         ? world.backups.ofKeyspaces(
@@ -130,27 +134,27 @@ final class KeyspaceProcess {
         }
         view = catalog.newView();
         member.opened().parts().onClose("keyspaces", this::close);
-        if (catalog.needsKeeper() || disk.exists(around.dir().root().resolve("keyspaces"))) {
+        if (catalog.needsController() || disk.exists(around.dir().root().resolve("keyspaces"))) {
             var _ = parts();
         } else {
             catalog.events().wakeWith(() -> after(0, this::startIfNeeded));
         }
     }
 
-    private Stewardship stewardship() {
+    private StewardAssembly assembly() {
         MemberSupervisor supervisor = world.supervisor(machine);
-        return supervisor == null ? world.newStewardship(machine) : supervisor.stewardship();
+        return supervisor == null ? world.newStewardship(machine) : supervisor.assembly();
     }
 
     /** The services refuse all calls until the cluster has a version. */
-    private void agreeOnVersion(MemberVersionPoller releases, ClusterVersionMonitor keeper) {
+    private void agreeOnVersion(MemberVersionPoller releases, ClusterVersionMonitor monitor) {
         after(
                 VERSION_NANOS,
                 () -> {
                     if (member.member().clusterVersion() == null) {
                         releases.turn();
-                        keeper.turn();
-                        agreeOnVersion(releases, keeper);
+                        monitor.turn();
+                        agreeOnVersion(releases, monitor);
                     }
                 });
     }
@@ -221,7 +225,7 @@ final class KeyspaceProcess {
                                         SimulatedThreads.unused(KeyspaceControl.class),
                                         view,
                                         () -> parts().replicas(),
-                                        new DoctorCheck.OpenDoors(),
+                                        new DoctorCheck.OpenListeners(),
                                         _ -> null))
                 .attach(added::put);
         return new LocalClient(services, added);
@@ -231,7 +235,7 @@ final class KeyspaceProcess {
         return catalog.store();
     }
 
-    KeptKeyspaces view() {
+    ControllerState view() {
         return view;
     }
 
@@ -241,7 +245,7 @@ final class KeyspaceProcess {
     }
 
     private void startIfNeeded() {
-        if (catalog.needsKeeper()) {
+        if (catalog.needsController()) {
             var _ = parts();
         }
     }
@@ -271,13 +275,13 @@ final class KeyspaceProcess {
         MemberReplicas replicas = replicas(links);
         PeerCalls peers = new PeerCalls(this);
         links.askForColdMembers(peers::isCold);
-        Keeper keeper =
-                new Keeper(
+        ReplicaController controller =
+                new ReplicaController(
                         view,
                         catalog.events(),
-                        new Keeper.Host(
+                        new ReplicaController.Host(
                                 new CheckedReplicas(this, replicas),
-                                NewKeyspaces.in(MarkFile.ofNewKeyspaces(disk, around.dir())),
+                                PendingCreations.in(MarkFile.ofNewKeyspaces(disk, around.dir())),
                                 peers,
                                 task -> after(random.nextLong(FILE_WORK_NANOS_MAX), task::run),
                                 PARALLELISM,
@@ -285,10 +289,11 @@ final class KeyspaceProcess {
                                 around.clock(),
                                 random,
                                 around.log()));
-        catalog.events().wakeWith(drive(keeper));
-        Members members = Members.attach(view, member.opened(), member.cluster(), peers);
+        catalog.events().wakeWith(drive(controller));
+        MembershipController members =
+                MembershipController.attach(view, member.opened(), member.cluster(), peers);
         members.wakeWith(drive(members));
-        return new Parts(links, replicas, keeper.control(), members);
+        return new Parts(links, replicas, controller.control(), members);
     }
 
     private MemberReplicas replicas(Links links) {
@@ -298,7 +303,7 @@ final class KeyspaceProcess {
         try {
             MemberReplicas replicas =
                     new MemberReplicas(
-                            new ReplicaSurroundings(
+                            new ReplicaContext(
                                     around,
                                     member::view,
                                     network,
@@ -373,7 +378,7 @@ final class KeyspaceProcess {
                 () -> {
                     world.saw(catalog());
                     work.run();
-                    // Throws after a loss of power, which the keeper and the replicas' threads
+                    // Throws after a loss of power, which the controller and the replicas' threads
                     // would survive.
                     var _ = disk.exists(ROOT);
                     for (Tenant tenant : world.tenants()) {

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One run of whole members with keyspaces, first with faults, then without. The main stores, the
- * catalog, the keepers, the replicas, the links, the following of members, the stewards and the
+ * catalog, the controllers, the replicas, the links, the following of members, the stewards and the
  * backups are the production code. Each store has the clients and the checks of the simulation of a
  * single one. The {@link Plan} says what else a seed runs.
  */

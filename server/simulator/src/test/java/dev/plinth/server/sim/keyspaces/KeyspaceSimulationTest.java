@@ -4,7 +4,7 @@ import static dev.plinth.server.sim.PlantedBug.atStart;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.plinth.keyspaces.catalog.Policy;
+import dev.plinth.keyspaces.catalog.AccessPolicy;
 import dev.plinth.server.sim.MutantLoader;
 import dev.plinth.server.sim.PlantedBug;
 import dev.plinth.server.sim.ServerSimulationCampaign;
@@ -54,13 +54,13 @@ class KeyspaceSimulationTest {
         FILES_NOT_KEPT(
                 "files",
                 1,
-                "keyspaces.keeper.Desk",
+                "keyspaces.controller.ControllerContext",
                 "keepUntil",
                 atStart(code -> code.lconst_0().lstore(1))),
 
         /** A group keeps the replica that a newer one has replaced. */
         REPLACED_REPLICA_STAYS(
-                "liveness", 8, "keyspaces.members.GroupRules", "isReplaced", returningFalse()),
+                "liveness", 8, "keyspaces.membership.GroupPlanner", "isReplaced", returningFalse()),
 
         /**
          * Access fails open: the main store is only closed while some keyspace has client names.
@@ -75,7 +75,9 @@ class KeyspaceSimulationTest {
                         code ->
                                 code.pop()
                                         .getstatic(
-                                                type(Policy.class), "NONE", type(Policy.class)))),
+                                                type(AccessPolicy.class),
+                                                "NONE",
+                                                type(AccessPolicy.class)))),
 
         /**
          * A tool knows one store: the metrics, and so the doctor, miss the backups of keyspaces.
@@ -103,7 +105,7 @@ class KeyspaceSimulationTest {
         RESTORE_NEEDS_ALL_MEMBERS(
                 "advice",
                 3,
-                "keyspaces.keeper.Creation",
+                "keyspaces.controller.Creation",
                 "check",
                 withResultOf(
                         "hasMajority",
@@ -111,7 +113,8 @@ class KeyspaceSimulationTest {
                                 code.pop()
                                         .aload(1)
                                         .invokevirtual(
-                                                ClassDesc.of("dev.plinth.keyspaces.keeper.Survey"),
+                                                ClassDesc.of(
+                                                        "dev.plinth.keyspaces.controller.CatalogSurvey"),
                                                 "silences",
                                                 MethodTypeDesc.of(ConstantDescs.CD_List))
                                         .invokeinterface(

@@ -11,9 +11,9 @@ import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
-import dev.plinth.steward.Routes;
-import dev.plinth.steward.Stewardship;
-import dev.plinth.steward.rules.Arrival;
+import dev.plinth.steward.StewardAssembly;
+import dev.plinth.steward.StewardRoutes;
+import dev.plinth.steward.rules.Joiner;
 import dev.plinth.steward.survey.Peers;
 import dev.plinth.walio.io.sim.PowerLossException;
 import java.io.IOException;
@@ -35,9 +35,9 @@ final class MemberSupervisor implements SimulatedMember.Supervisor {
     private final Log log;
 
     /** Null while no process runs. */
-    private @Nullable Stewardship process;
+    private @Nullable StewardAssembly process;
 
-    private @Nullable Routes routes;
+    private @Nullable StewardRoutes routes;
 
     /** Changes whenever a process ends, or begins with its next member. */
     private int epoch;
@@ -55,7 +55,7 @@ final class MemberSupervisor implements SimulatedMember.Supervisor {
         machine.enroll(isFounder);
     }
 
-    Stewardship stewardship() {
+    StewardAssembly assembly() {
         return Objects.requireNonNull(process);
     }
 
@@ -64,7 +64,7 @@ final class MemberSupervisor implements SimulatedMember.Supervisor {
     }
 
     /** Null unless the process waits for its next member. */
-    @Nullable Routes routes() {
+    @Nullable StewardRoutes routes() {
         return routes;
     }
 
@@ -84,23 +84,23 @@ final class MemberSupervisor implements SimulatedMember.Supervisor {
         DataDir dir = new DataDir(machine.disk(), dataDir, null, log);
         Peers peers = new StewardCalls(world, machine, World.MAIN, task -> inEpoch(own, task));
         orExit(() -> {
-            Arrival arrival = stewardship().arrival(machine.disk(), dir, peers, damage);
-            if (arrival == null) {
+            Joiner joiner = assembly().joiner(machine.disk(), dir, peers, damage);
+            if (joiner == null) {
                 open(dir.hasWal() ? null : new NewCluster(machine.config()).founded());
             } else {
-                routes = stewardship().routes(arrival);
-                awaitPlan(arrival);
+                routes = assembly().routes(joiner);
+                awaitPlan(joiner);
             }
         });
     }
 
-    private void awaitPlan(Arrival arrival) throws StartException, IOException {
-        StartPlan plan = arrival.turn();
+    private void awaitPlan(Joiner joiner) throws StartException, IOException {
+        StartPlan plan = joiner.turn();
         if (plan == null) {
             var _ =
-                    arrival.nextTurn(this::timer)
+                    joiner.nextTurn(this::timer)
                             .whenComplete(
-                                    (_, _) -> later(0, () -> orExit(() -> awaitPlan(arrival))));
+                                    (_, _) -> later(0, () -> orExit(() -> awaitPlan(joiner))));
             return;
         }
         if (plan.cluster() != null) {
@@ -180,7 +180,7 @@ final class MemberSupervisor implements SimulatedMember.Supervisor {
 
     @Override
     public void removed() {
-        if (stewardship().removed()) {
+        if (assembly().removed()) {
             startAgain();
         } else {
             world.fail(

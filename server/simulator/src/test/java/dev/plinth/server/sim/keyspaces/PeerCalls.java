@@ -1,7 +1,7 @@
 package dev.plinth.server.sim.keyspaces;
 
-import dev.plinth.keyspaces.keeper.Peers;
-import dev.plinth.keyspaces.members.Members;
+import dev.plinth.keyspaces.controller.CatalogPeers;
+import dev.plinth.keyspaces.membership.MembershipController;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.state.cluster.ClusterMember;
@@ -9,7 +9,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /** A member's requests for the reports of the others. */
-record PeerCalls(KeyspaceProcess process) implements Peers, Members.Peers {
+record PeerCalls(KeyspaceProcess process) implements CatalogPeers, MembershipController.Peers {
     private static final long TIMEOUT_NANOS = 3 * SimulationOptions.SECOND;
 
     @Override

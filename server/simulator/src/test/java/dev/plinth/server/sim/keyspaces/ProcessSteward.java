@@ -12,9 +12,9 @@ import dev.plinth.server.sim.Violation;
 import dev.plinth.server.state.cluster.Membership;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.steward.KeyspaceSteward;
-import dev.plinth.steward.Routes;
 import dev.plinth.steward.Steward;
-import dev.plinth.steward.Stewardship;
+import dev.plinth.steward.StewardAssembly;
+import dev.plinth.steward.StewardRoutes;
 import dev.plinth.steward.repair.Scrub;
 import dev.plinth.steward.survey.Peers;
 import java.io.IOException;
@@ -31,30 +31,31 @@ import org.jspecify.annotations.Nullable;
 final class ProcessSteward {
     private final KeyspaceProcess process;
     private final World world;
-    private final Stewardship stewardship;
+    private final StewardAssembly assembly;
     private final Steward main;
 
     /** By cluster ID, with {@link World#MAIN} for the main store. */
-    private final Map<Long, Routes> routes = new HashMap<>();
+    private final Map<Long, StewardRoutes> routes = new HashMap<>();
 
-    ProcessSteward(KeyspaceProcess process, Stewardship stewardship) {
+    ProcessSteward(KeyspaceProcess process, StewardAssembly assembly) {
         this.process = process;
         this.world = process.world;
-        this.stewardship = stewardship;
+        this.assembly = assembly;
         WholeMember member = process.machine.up();
-        Stewardship.Staff staff;
+        StewardAssembly.Components components;
         try {
-            stewardship.opened(member.opened());
-            staff = stewardship.staff(member.opened(), new MainHost(member), peers(World.MAIN));
+            assembly.opened(member.opened());
+            components =
+                    assembly.components(member.opened(), new MainHost(member), peers(World.MAIN));
         } catch (StartException e) {
             throw new Violation("start", e);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        routes.put(World.MAIN, staff.routes());
-        main = staff.steward();
+        routes.put(World.MAIN, components.routes());
+        main = components.steward();
         main.wakeWith(process.drive(main));
-        Scrub scrub = Objects.requireNonNull(staff.scrub());
+        Scrub scrub = Objects.requireNonNull(components.scrub());
         member.opened().parts().onClose("scrub's files", scrub);
         var _ = process.drive(scrub);
     }
@@ -68,7 +69,7 @@ final class ProcessSteward {
     }
 
     /** Null unless that store runs here. */
-    @Nullable Routes routes(long clusterId) {
+    @Nullable StewardRoutes routes(long clusterId) {
         return routes.get(clusterId);
     }
 
@@ -81,12 +82,12 @@ final class ProcessSteward {
                 long clusterId = replica.opened().membership().clusterId();
                 try {
                     own =
-                            stewardship.staffOfKeyspace(
+                            assembly.staffOfKeyspace(
                                     replica.opened(), new ReplicaHost(replica), peers(clusterId));
                 } catch (IOException e) {
                     throw new StartException("cannot access member directory", e);
                 }
-                routes.put(clusterId, own.staff().routes());
+                routes.put(clusterId, own.components().routes());
                 replica.opened().parts().onClose("routes", () -> routes.remove(clusterId));
             }
 
@@ -97,12 +98,12 @@ final class ProcessSteward {
 
             @Override
             public void stopping(boolean isSignalled) {
-                Objects.requireNonNull(own).staff().steward().stop();
+                Objects.requireNonNull(own).components().steward().stop();
             }
         };
     }
 
-    private final class MainHost implements Stewardship.Host {
+    private final class MainHost implements StewardAssembly.Host {
         private final WholeMember member;
 
         MainHost(WholeMember member) {
@@ -140,7 +141,7 @@ final class ProcessSteward {
         }
     }
 
-    private final class ReplicaHost implements Stewardship.Host {
+    private final class ReplicaHost implements StewardAssembly.Host {
         private final RunningMember replica;
 
         ReplicaHost(RunningMember replica) {

@@ -136,7 +136,7 @@ final class ReplicaSlot implements StoreSlot {
         return Objects.requireNonNull(running);
     }
 
-    /** As for the entrance, which leads no client to a replica before that. */
+    /** As for the front end, which leads no client to a replica before that. */
     @Override
     public boolean isUp() {
         Running now = running;

@@ -3,7 +3,7 @@ package dev.plinth.server.sim.keyspaces;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.state.cluster.MemberJson;
-import dev.plinth.steward.Routes;
+import dev.plinth.steward.StewardRoutes;
 import dev.plinth.steward.survey.Peers;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
@@ -39,12 +39,12 @@ record StewardCalls(World world, SimulatedMember from, long clusterId, Executor 
         return result;
     }
 
-    private void travel(SimulatedMember to, Runnable arrival) {
+    private void travel(SimulatedMember to, Runnable joiner) {
         world.time.after(
                 world.wires.delay(),
                 () -> {
                     if (!world.wires.isCut(from, to)) {
-                        arrival.run();
+                        joiner.run();
                     }
                 });
     }
@@ -78,7 +78,7 @@ record StewardCalls(World world, SimulatedMember from, long clusterId, Executor 
     }
 
     private static CompletableFuture<Response> serve(
-            @Nullable Routes routes, PeerRoute route, String body) {
+            @Nullable StewardRoutes routes, PeerRoute route, String body) {
         return routes == null
                 ? CompletableFuture.failedFuture(new IOException("connection refused"))
                 : routes.respond(route, "", body);

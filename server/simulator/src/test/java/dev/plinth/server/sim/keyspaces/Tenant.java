@@ -102,7 +102,10 @@ final class Tenant {
 
     // --- the group ---
 
-    /** Whether each member serves it from its seat, and all know exactly the cluster's members. */
+    /**
+     * Whether each member serves it from its assignment, and all know exactly the cluster's
+     * members.
+     */
     boolean isWhole() {
         Keyspace keyspace = world.catalog().byClusterId(clusterId);
         if (keyspace == null
@@ -111,7 +114,7 @@ final class Tenant {
             return false;
         }
         // An undelete goes by these.
-        if (!keyspace.seats().keySet().equals(world.members().members().keySet())
+        if (!keyspace.assignments().keySet().equals(world.members().members().keySet())
                 || !keyspace.origin()
                         .unconfirmed()
                         .equals(Set.copyOf(world.members().confState().learners()))) {
@@ -119,7 +122,7 @@ final class Tenant {
         }
         Map<Long, Boolean> wanted = new HashMap<>();
         for (ClusterMember member : world.members().list()) {
-            wanted.put(keyspace.seats().getOrDefault(member.id(), 0L), member.isLearner());
+            wanted.put(keyspace.assignments().getOrDefault(member.id(), 0L), member.isLearner());
         }
         return present().stream()
                 .allMatch(slot ->

@@ -1,7 +1,7 @@
 package dev.plinth.server.sim.keyspaces;
 
-import dev.plinth.keyspaces.links.Connection;
-import dev.plinth.keyspaces.links.Wire;
+import dev.plinth.keyspaces.links.LinkConnection;
+import dev.plinth.keyspaces.links.LinkWire;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulationOptions;
 import io.netty.buffer.ByteBuf;
@@ -81,7 +81,7 @@ final class Wires {
         return response;
     }
 
-    void dial(KeyspaceProcess caller, String url, Connection calling) {
+    void dial(KeyspaceProcess caller, String url, LinkConnection calling) {
         SimulatedMember target = world.machineAt(url);
         KeyspaceProcess called = target == null ? null : world.process(target);
         if (target != null
@@ -94,13 +94,13 @@ final class Wires {
         }
     }
 
-    private void accept(KeyspaceProcess caller, Connection calling, KeyspaceProcess called) {
+    private void accept(KeyspaceProcess caller, LinkConnection calling, KeyspaceProcess called) {
         KeyspaceProcess.Parts parts = called.started();
         if (parts == null || !parts.links().hasReplicas()) {
             caller.after(delay(), () -> calling.refused("404"));
             return;
         }
-        Connection accepted =
+        LinkConnection accepted =
                 parts.links().accept(caller.view().memberId(), calling.sessionId(), calling.lane());
         if (accepted == null) {
             caller.after(delay(), () -> calling.closed("409"));
@@ -135,12 +135,12 @@ final class Wires {
         }
     }
 
-    private record Piece(int bytes, long dueAt, Runnable arrival) {}
+    private record Piece(int bytes, long dueAt, Runnable joiner) {}
 
     /** One end of a connection, with what it has sent. */
-    private final class End implements Wire {
+    private final class End implements LinkWire {
         final KeyspaceProcess process;
-        final Connection connection;
+        final LinkConnection connection;
         final Deque<Piece> underWay = new ArrayDeque<>();
         End other = this;
 
@@ -148,16 +148,16 @@ final class Wires {
         private long unsentBytes;
         private long lastDueAt;
 
-        End(KeyspaceProcess process, Connection connection) {
+        End(KeyspaceProcess process, LinkConnection connection) {
             this.process = process;
             this.connection = connection;
             ends.add(this);
         }
 
-        void send(int bytes, Runnable arrival) {
+        void send(int bytes, Runnable joiner) {
             unsentBytes += bytes;
             lastDueAt = Math.max(lastDueAt, world.time.now() + delay());
-            underWay.add(new Piece(bytes, lastDueAt, arrival));
+            underWay.add(new Piece(bytes, lastDueAt, joiner));
             other.process.after(lastDueAt - world.time.now(), this::deliver);
         }
 
@@ -177,7 +177,7 @@ final class Wires {
                     process.after(0, connection::writable);
                 }
                 if (!other.isClosed) {
-                    piece.arrival().run();
+                    piece.joiner().run();
                 }
             }
         }

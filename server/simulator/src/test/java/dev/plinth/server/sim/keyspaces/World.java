@@ -17,7 +17,7 @@ import dev.plinth.server.sim.Violation;
 import dev.plinth.server.sim.backup.SimulatedBackups;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.testing.QuietLog;
-import dev.plinth.steward.Stewardship;
+import dev.plinth.steward.StewardAssembly;
 import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -122,8 +122,9 @@ final class World {
         return SimulationOptions.generator(options.seed(), nextNumber());
     }
 
-    Stewardship newStewardship(SimulatedMember machine) {
-        return new Stewardship(machine.config(), null, machine.clock(), newRandom(), log(machine));
+    StewardAssembly newStewardship(SimulatedMember machine) {
+        return new StewardAssembly(
+                machine.config(), null, machine.clock(), newRandom(), log(machine));
     }
 
     /** Ends the time of the faults. */
@@ -256,12 +257,12 @@ final class World {
         for (Keyspace now : catalog.keyspaces()) {
             if (!now.equals(before.byClusterId(now.clusterId()))) {
                 time.tell(() ->
-                        "catalog: %s is %s until %d, seats %s"
+                        "catalog: %s is %s until %d, assignments %s"
                                 .formatted(
                                         tenant(now.clusterId()),
                                         now.state(),
                                         now.keepUntilMillis(),
-                                        new TreeMap<>(now.seats())
+                                        new TreeMap<>(now.assignments())
                                                 .values().stream()
                                                         .map(Long::toHexString)
                                                         .toList()));

@@ -4,7 +4,7 @@ import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.sim.SimulatedNetwork;
 import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.state.cluster.MemberJson;
-import dev.plinth.steward.Routes;
+import dev.plinth.steward.StewardRoutes;
 import dev.plinth.steward.survey.Peers;
 import dev.plinth.steward.survey.Reports;
 import java.io.IOException;
@@ -59,7 +59,7 @@ final class SimulatedPeerPorts {
                                 sees.accept(StepCheck.Sighting.NONE);
                                 result.completeExceptionally(failure);
                             });
-            Runnable arrival =
+            Runnable joiner =
                     () -> {
                         StepCheck.Sighting truth = world.steps.truthOf(to);
                         world.wrongKeys.reports(to);
@@ -85,24 +85,24 @@ final class SimulatedPeerPorts {
                                                                 : () -> fail.accept(failure)));
                     };
             world.time.after(timeoutNanos, () -> fail.accept(new TimeoutException()));
-            travel(from, to, () -> to.slot.whenAwake(arrival));
+            travel(from, to, () -> to.slot.whenAwake(joiner));
             return result;
         };
     }
 
-    private void travel(SimulatedPod from, SimulatedPod to, Runnable arrival) {
+    private void travel(SimulatedPod from, SimulatedPod to, Runnable joiner) {
         world.time.after(
                 random.nextLong(4 * world.options.delayNanos()),
                 () -> {
                     if (!isCut(from, to)) {
-                        arrival.run();
+                        joiner.run();
                     }
                 });
     }
 
     private CompletableFuture<Peers.Response> serve(
             SimulatedPod to, PeerRoute route, @Nullable String body) {
-        Routes routes = to.routes();
+        StewardRoutes routes = to.routes();
         if (routes == null) {
             return CompletableFuture.failedFuture(new IOException("connection refused"));
         }

@@ -27,12 +27,12 @@ import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
-import dev.plinth.steward.Routes;
 import dev.plinth.steward.Steward;
-import dev.plinth.steward.Stewardship;
-import dev.plinth.steward.rules.Arrival;
-import dev.plinth.steward.statefulset.Departure;
+import dev.plinth.steward.StewardAssembly;
+import dev.plinth.steward.StewardRoutes;
+import dev.plinth.steward.rules.Joiner;
 import dev.plinth.steward.statefulset.Pod;
+import dev.plinth.steward.statefulset.PodShutdownGuard;
 import dev.plinth.walio.io.sim.PowerLossException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -67,14 +67,14 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     private final Log log;
 
     /** Null while no process runs. */
-    private @Nullable Stewardship process;
+    private @Nullable StewardAssembly process;
 
     /** Changes whenever a process ends, or begins with its next member. */
     private int epoch;
 
-    private @Nullable Routes routes;
-    private @Nullable Departure departure;
-    private @Nullable Arrival arrival;
+    private @Nullable StewardRoutes routes;
+    private @Nullable PodShutdownGuard shutdownGuard;
+    private @Nullable Joiner joiner;
     private boolean hasFailedToOpen;
     private boolean isStartingAgain;
     private boolean isDeleted;
@@ -128,7 +128,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     }
 
     /** Null while nothing listens at the peer URL. */
-    @Nullable Routes routes() {
+    @Nullable StewardRoutes routes() {
         return routes;
     }
 
@@ -162,7 +162,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     /** Another member's list has arrived. */
     void gotMembers(List<ClusterMember> members) {
         if (!world.isStatefulSet
-                && arrival != null
+                && joiner != null
                 && world.cluster().removed().contains(volumeId)
                 && members.stream().noneMatch(each -> each.peerUrls().contains(url(name)))) {
             isRemoved = true;
@@ -190,7 +190,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
 
     /** Sends the signal, and kills the process at the end of its grace period. */
     void delete() {
-        if (isDeleted || !isRunning() || departure == null) {
+        if (isDeleted || !isRunning() || shutdownGuard == null) {
             if (!isDeleted) {
                 kill(SimulatedMember.End.KILL);
                 slot.enroll(false);
@@ -200,7 +200,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         isDeleted = true;
         time.tell(() -> name + ": deleted");
         var _ =
-                departure
+                shutdownGuard
                         .begin()
                         .thenRun(() -> {
                             world.steps.stops(this);
@@ -258,7 +258,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
                     world.isStatefulSet
                             ? new Pod(slot.config(), world.api, task -> soon(task::run), log)
                             : null;
-            process = new Stewardship(slot.config(), pod, slot.clock(), random, log);
+            process = new StewardAssembly(slot.config(), pod, slot.clock(), random, log);
         } catch (ConfigException e) {
             throw new Violation("start", e);
         }
@@ -269,7 +269,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         later(random.nextLong(5 * SimulationOptions.MILLI), () -> slot.call(slot.life(), work));
     }
 
-    private Stewardship process() {
+    private StewardAssembly process() {
         return Objects.requireNonNull(process);
     }
 
@@ -279,23 +279,23 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         slot.disk().makeDurableDirectory(slot.config().identity().dataDir());
         DataDir dir = new DataDir(slot.disk(), slot.config().identity().dataDir(), null, log);
         orExit(() -> {
-            arrival = process().arrival(slot.disk(), dir, world.peers.of(this), damage);
-            if (arrival == null && volumeId == 0 && !world.isStatefulSet) {
+            joiner = process().joiner(slot.disk(), dir, world.peers.of(this), damage);
+            if (joiner == null && volumeId == 0 && !world.isStatefulSet) {
                 open(new StartPlan(new NewCluster(slot.config()).founded(), false));
-            } else if (arrival == null) {
+            } else if (joiner == null) {
                 open(process().usualPlan());
             } else {
-                routes = process().routes(arrival);
+                routes = process().routes(joiner);
                 awaitPlan();
             }
         });
     }
 
     private void awaitPlan() throws StartException, IOException {
-        StartPlan plan = Objects.requireNonNull(arrival).turn();
+        StartPlan plan = Objects.requireNonNull(joiner).turn();
         if (plan == null) {
             var _ =
-                    arrival.nextTurn(this::after)
+                    joiner.nextTurn(this::after)
                             .whenComplete((_, _) -> later(0, () -> orExit(this::awaitPlan)));
         } else {
             open(plan);
@@ -327,7 +327,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
 
     private void open(StartPlan plan) {
         epoch++;
-        arrival = null;
+        joiner = null;
         routes = null;
         ClusterPlan cluster = plan.cluster();
         if (cluster != null) {
@@ -378,22 +378,22 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
                         real.parts());
         startedAt = time.now();
 
-        Stewardship.Staff staff;
+        StewardAssembly.Components components;
         try {
             process().opened(opened);
-            staff = process().staff(opened, new Host(member), world.peers.of(this));
+            components = process().components(opened, new Host(member), world.peers.of(this));
         } catch (StartException e) {
             throw new Violation("start", e);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        routes = staff.routes();
-        departure = staff.departure();
-        Steward steward = staff.steward();
+        routes = components.routes();
+        shutdownGuard = components.shutdownGuard();
+        Steward steward = components.steward();
         member.keepUp(this::startAgain, steward::fitToLead);
         steward.wakeWith(() -> soon(() -> turn(steward)));
         keepTurning(steward);
-        keepTurning(Objects.requireNonNull(staff.scrub()));
+        keepTurning(Objects.requireNonNull(components.scrub()));
     }
 
     private void turn(Agent agent) {
@@ -448,8 +448,8 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         epoch++;
         disk.end();
         routes = null;
-        departure = null;
-        arrival = null;
+        shutdownGuard = null;
+        joiner = null;
         if (!isStartingAgain || isDeleted) {
             process = null;
             isRemoved = false;
@@ -462,7 +462,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     }
 
     /** Shows each change to the {@link StepCheck} on its way to the member. */
-    private final class Host implements Stewardship.Host, PeerTransport {
+    private final class Host implements StewardAssembly.Host, PeerTransport {
         private final WholeMember member;
 
         Host(WholeMember member) {

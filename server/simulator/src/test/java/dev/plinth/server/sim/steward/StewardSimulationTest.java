@@ -93,13 +93,13 @@ class StewardSimulationTest {
                                 .ireturn())),
         /** What is committed proves a working disk, also in an idle cluster. */
         NO_PROBE(
-                "dev.plinth.steward.Probe",
+                "dev.plinth.steward.WriteProbe",
                 "required",
                 "quorum",
                 PlantedBug.atStart(code ->
                         code.aload(0)
                                 .invokevirtual(
-                                        ClassDesc.of("dev.plinth.steward.Probe"),
+                                        ClassDesc.of("dev.plinth.steward.WriteProbe"),
                                         "committedIndex",
                                         MethodTypeDesc.of(ConstantDescs.CD_long))
                                 .lreturn())),

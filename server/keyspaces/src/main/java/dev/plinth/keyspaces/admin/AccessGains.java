@@ -1,0 +1,113 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.keyspaces.catalog.AccessPolicy;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.routing.ClientInfo;
+import dev.plinth.keyspaces.routing.RoutingDecision;
+import dev.plinth.keyspaces.routing.RoutingRules;
+import dev.plinth.server.observability.SafeText;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/**
+ * Says who has gained access to which store between two catalogs. It asks the {@link RoutingRules},
+ * so it also finds what a command does to stores that it does not name. Only certificates count,
+ * because any client may choose any port or server name.
+ */
+final class AccessGains {
+    static final String STRANGERS = "Every client that no keyspace lists or has listed";
+
+    private static final int NAMES_MAX = 20;
+
+    /**
+     * No list can have the empty name, so it stands for all clients that the catalog does not know.
+     */
+    private static final String STRANGER = "";
+
+    private final RoutingRules before;
+    private final RoutingRules after;
+
+    /** The clients that the two catalogs treat differently from a stranger. */
+    private final Set<String> known = new TreeSet<>();
+
+    private final List<String> sentences = new ArrayList<>();
+
+    private AccessGains(Catalog earlier, Catalog later) {
+        before = new RoutingRules(earlier, List.of());
+        after = new RoutingRules(later, List.of());
+        for (Catalog catalog : List.of(earlier, later)) {
+            known.addAll(catalog.main().clientNames());
+            known.addAll(catalog.retired().clientNames());
+            catalog.keyspaces().forEach(each -> known.addAll(each.address().clientNames()));
+        }
+    }
+
+    /** A sentence for each gain. */
+    static List<String> between(Catalog earlier, Catalog later) {
+        AccessGains gains = new AccessGains(earlier, later);
+        gains.ofMain();
+        for (Keyspace keyspace : later.keyspaces()) {
+            if (keyspace.equals(later.byName(keyspace.name()))) {
+                gains.ofKeyspace(earlier, keyspace);
+            }
+        }
+        if (later.policy().olderMembers() == AccessPolicy.OlderMembers.ALLOWED
+                && earlier.policy().olderMembers() != AccessPolicy.OlderMembers.ALLOWED) {
+            gains.sentences.add(
+                    "Every client, including tenants, gains access to the main store at any member"
+                            + " that runs etcd or Plinth up to 0.3.0. At one that runs 0.4.0, clients"
+                            + " that no keyspace has listed do so once no keyspace has client names.");
+        }
+        return List.copyOf(gains.sentences);
+    }
+
+    private void ofMain() {
+        add("the main store", known, name -> isInMain(after, name) && !isInMain(before, name));
+    }
+
+    private static boolean isInMain(RoutingRules rules, String clientName) {
+        return rules.choose(new ClientInfo(0, "", clientName, false)).equals(RoutingDecision.MAIN);
+    }
+
+    private void ofKeyspace(Catalog earlier, Keyspace keyspace) {
+        Keyspace former = earlier.byName(keyspace.name());
+        List<String> listed = keyspace.address().clientNames();
+        add(
+                "keyspace " + keyspace.name(),
+                listed.isEmpty() ? known : new TreeSet<>(listed),
+                name ->
+                        after.admits(keyspace, name)
+                                && (former == null || !before.admits(former, name)));
+    }
+
+    private void add(String store, Set<String> candidates, Predicate<String> gains) {
+        if (gains.test(STRANGER)) {
+            sentences.add(STRANGERS + " gains access to " + store + ".");
+        }
+        // That sentence covers the names that have never been a tenant's.
+        List<String> names =
+                candidates.stream()
+                        .filter(gains)
+                        .filter(name -> !gains.test(STRANGER) || before.isTenant(name))
+                        .toList();
+        if (!names.isEmpty()) {
+            int more = names.size() - NAMES_MAX;
+            sentences.add(
+                    (names.size() == 1 ? "Client name %s%s gains" : "Client names %s%s gain")
+                                    .formatted(
+                                            names.stream()
+                                                    .limit(NAMES_MAX)
+                                                    .map(SafeText::of)
+                                                    .collect(Collectors.joining(", ")),
+                                            more > 0 ? " and " + more + " more" : "")
+                            + " access to "
+                            + store
+                            + ".");
+        }
+    }
+}

@@ -1,0 +1,415 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.api.etcdserverpb.AlarmMember;
+import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.keyspaces.catalog.AccessPolicy;
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.NameRules;
+import dev.plinth.keyspaces.local.KeyspaceControl;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.clients.activity.Origin;
+import dev.plinth.server.clients.call.MemberState;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.diagnostics.Amounts;
+import dev.plinth.server.observability.SafeText;
+import dev.plinth.server.replication.maintenance.InternalProposer;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.result.RefusedException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import org.jspecify.annotations.Nullable;
+
+/** Checks and makes one change, on a thread that may block. */
+final class ChangeExecutor {
+    private final KeyspaceAdmin.Parts parts;
+    private final Certificates certificates;
+    private final Transfers transfers;
+    private final ChangeRequest change;
+    private final Origin caller;
+    private final Catalog catalog;
+
+    ChangeExecutor(
+            KeyspaceAdmin.Parts parts,
+            Certificates certificates,
+            Transfers transfers,
+            ChangeRequest change,
+            Origin caller) {
+        this.parts = parts;
+        this.certificates = certificates;
+        this.transfers = transfers;
+        this.change = change;
+        this.caller = caller;
+        this.catalog = parts.local().catalog();
+    }
+
+    /**
+     * Changes nothing. It returns the clients that would be shut out, so that others can add
+     * theirs.
+     */
+    Outcome check() throws RefusedException, IOException {
+        MainAccess access = examine();
+        ChangeRequest.Content content = change.content();
+        if (content != null) {
+            transfers.requireRoom(content.bytes());
+        }
+        return Outcome.unchanged(MemberIds.text(parts.local().memberId()), access, null);
+    }
+
+    /**
+     * @param snapshot the uploaded content, if the change has one
+     */
+    Outcome make(@Nullable Path snapshot)
+            throws RefusedException, IOException, InterruptedException {
+        MainAccess access = examine();
+        if (!access.shutOut().isEmpty() && !change.force()) {
+            throw RefusedException.unmapped(access.complaint());
+        }
+        if (!access.added().equals(Address.NONE)) {
+            // First, so that no crash in between locks the caller out. Alone, it shuts nobody out.
+            Address main = MainAccess.union(catalog.main(), access.added());
+            await(parts.control().update(Catalog.MAIN, catalog.main(), main, 0));
+        }
+        return apply(access, snapshot);
+    }
+
+    private MainAccess examine() throws RefusedException, IOException {
+        if (isOfMain()) {
+            if (change.action() != ChangeRequest.Action.UPDATE) {
+                throw RefusedException.unmapped(
+                        "main is the cluster's own store; only keyspace update works on it");
+            }
+            addressRules().checkMain(settings().address(), settings().decisions());
+            tenantRules().checkMain(settings().address());
+            return lockoutRules().ofMain(openingRules().ofMain(settings().address()));
+        }
+        NameRules.checkName(change.keyspace());
+        return switch (change.action()) {
+            case CREATE -> examineCreation();
+            case UPDATE -> {
+                MainAccess access = examineAddress(live(), live().address(), settings().address());
+                openingRules().checkKeyspace(live(), settings().address());
+                yield access;
+            }
+            case UNDELETE -> {
+                Keyspace deleted = deleted();
+                requireReplicas(deleted);
+                requireMemory();
+                yield examineAddress(deleted, Address.NONE, deleted.address());
+            }
+            case RESTORE -> {
+                examineRestore(live());
+                yield MainAccess.UNCHANGED;
+            }
+            case DELETE, REPAIR, DISARM -> {
+                var _ = change.action() == ChangeRequest.Action.DELETE ? doomed() : live();
+                yield MainAccess.UNCHANGED;
+            }
+        };
+    }
+
+    private MainAccess examineCreation() throws RefusedException, IOException {
+        if (entries().stream().anyMatch(entry -> !entry.isDeleted())) {
+            throw RefusedException.unmapped("keyspace " + change.keyspace() + " exists already");
+        }
+        requireMemory();
+        ChangeRequest.Settings settings = settings();
+        requireFit(settings.quotaBytes(), "give it a larger --quota");
+        Keyspace planned =
+                new Keyspace(
+                        change.keyspace(),
+                        0,
+                        Keyspace.State.ACTIVE,
+                        settings.address(),
+                        settings.quotaBytes(),
+                        parts.local().memberId(),
+                        Map.of(),
+                        0);
+        return examineAddress(planned, Address.NONE, settings.address());
+    }
+
+    private MainAccess examineAddress(Keyspace keyspace, Address before, Address after)
+            throws RefusedException, IOException {
+        if (after.equals(before) && change.action() == ChangeRequest.Action.UPDATE) {
+            return MainAccess.UNCHANGED;
+        }
+        addressRules().checkKeyspace(keyspace.name(), before, after);
+        Keyspace changed =
+                new Keyspace(
+                        keyspace.name(),
+                        keyspace.clusterId(),
+                        Keyspace.State.ACTIVE,
+                        after,
+                        keyspace.quotaBytes(),
+                        keyspace.founderId(),
+                        keyspace.assignments(),
+                        0);
+        tenantRules().checkKeyspace(changed);
+        return lockoutRules().ofKeyspace(changed);
+    }
+
+    private void examineRestore(Keyspace live) throws RefusedException {
+        requireFit(
+                live.quotaBytes(),
+                "first run plinth ctl keyspace update " + live.name() + " --quota SIZE");
+        Replica replica = parts.local().replica(live.clusterId());
+        ChangeRequest.Content content = change.content();
+        long revision = replica == null ? 0 : replica.services().state().store().currentRevision();
+        if (content != null && content.revision() <= revision) {
+            throw RefusedException.unmapped(
+                    "the keyspace has reached revision %s, so its clients would not notice a restore to revision %s; use a larger --bump-revision"
+                            .formatted(revision, content.revision()));
+        }
+    }
+
+    /** An orphan would come back without ever running. */
+    private void requireReplicas(Keyspace deleted) throws RefusedException {
+        if (!deleted.isOrphan()) {
+            return;
+        }
+        String name = deleted.name();
+        throw RefusedException.unmapped(
+                """
+                the main store was restored without the replicas of this keyspace %s, so they cannot run again. \
+                Take its content from a backup, a snapshot, or its folder %s on a member that still has that:
+                  plinth ctl keyspace %s --from SOURCE\
+                """
+                        .formatted(
+                                name,
+                                parts.files().get().directory(deleted).toAbsolutePath(),
+                                catalog.byName(name) != null
+                                        ? "restore " + name
+                                        : "create " + name + flagsOf(deleted)));
+    }
+
+    private static String flagsOf(Keyspace keyspace) {
+        Address address = keyspace.address();
+        StringBuilder flags =
+                new StringBuilder(address.port() == 0 ? "" : " --port " + address.port());
+        address.serverNames().forEach(name -> flags.append(" --server-name ").append(name));
+        // The flag takes a list in CSV, which the shell must not change.
+        address.clientNames()
+                .forEach(name ->
+                        flags.append(" --client-name ")
+                                .append(
+                                        name.matches("[-\\w.:@]+")
+                                                ? name
+                                                : "'\""
+                                                        + name.replace("\"", "\"\"")
+                                                                .replace("'", "'\\''")
+                                                        + "\"'"));
+        return flags + " --quota " + keyspace.quotaBytes();
+    }
+
+    private void requireMemory() throws RefusedException {
+        long live =
+                catalog.keyspaces().stream()
+                        .filter(each -> each.state() != Keyspace.State.DELETED)
+                        .count();
+        String obstacle = parts.memoryObstacle().apply((int) live + 1);
+        if (obstacle != null) {
+            throw RefusedException.unmapped(obstacle);
+        }
+    }
+
+    private void requireFit(long quotaBytes, String remedy) throws RefusedException {
+        ChangeRequest.Content content = change.content();
+        if (content != null && quotaBytes > 0 && content.bytes() > quotaBytes) {
+            throw RefusedException.unmapped(
+                    "the snapshot has %s, but the keyspace's quota is %s; %s"
+                            .formatted(
+                                    Amounts.bytes((double) content.bytes()),
+                                    Amounts.bytes((double) quotaBytes),
+                                    remedy));
+        }
+    }
+
+    private Outcome apply(MainAccess access, @Nullable Path snapshot)
+            throws RefusedException, InterruptedException {
+        KeyspaceControl control = parts.control();
+        String name = change.keyspace();
+        return switch (change.action()) {
+            case CREATE -> {
+                Address address = settings().address();
+                long quota = settings().quotaBytes();
+                yield done(access, await(control.create(name, address, quota, snapshot)), null);
+            }
+            case UPDATE -> {
+                update(settings());
+                yield done(access, isOfMain() ? null : now(live()), null);
+            }
+            case DELETE -> {
+                await(control.delete(doomed().clusterId(), change.keepMillis()));
+                yield done(access, null, now(doomed()));
+            }
+            case UNDELETE -> {
+                await(control.undelete(deleted().clusterId()));
+                yield done(access, now(deleted()), null);
+            }
+            case RESTORE -> {
+                if (snapshot == null) {
+                    throw RefusedException.unmapped("a restore needs a snapshot");
+                }
+                Keyspace restored = await(control.restore(name, snapshot, change.keepMillis()));
+                yield done(access, restored, now(live()));
+            }
+            case REPAIR -> {
+                await(control.repair(live().clusterId()));
+                yield done(access, now(live()), null);
+            }
+            case DISARM -> {
+                disarm(Lookup.replica(parts.local(), name).services().state());
+                yield done(access, now(live()), null);
+            }
+        };
+    }
+
+    /** Restrictions come last, so that no step in between shuts out a client that is to stay. */
+    private void update(ChangeRequest.Settings to) throws RefusedException, InterruptedException {
+        KeyspaceControl control = parts.control();
+        List<AccessPolicy.Decision> decisions = isOfMain() ? to.decisions() : List.of();
+        for (AccessPolicy.Decision decision : decisions) {
+            if (!decision.restricts()) {
+                await(control.decide(decision));
+            }
+        }
+        await(control.update(change.keyspace(), to.before(), to.address(), to.quotaBytes()));
+        for (AccessPolicy.Decision decision : decisions) {
+            if (decision.restricts()) {
+                await(control.decide(decision));
+            }
+        }
+    }
+
+    /** Proposes what a client's {@code alarm disarm} does, but needs no user of the keyspace. */
+    private static void disarm(MemberState state) throws RefusedException, InterruptedException {
+        InternalProposer proposals = new InternalProposer(state.member());
+        await(proposals.afterBarrier());
+        for (AlarmMember alarm : state.alarms().active()) {
+            await(
+                    proposals.executed(
+                            InternalRaftRequest.ALARM_FIELD_NUMBER,
+                            AlarmRequest.newBuilder()
+                                    .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
+                                    .setAlarm(alarm.getAlarm())
+                                    .setMemberID(alarm.getMemberID())
+                                    .build()));
+        }
+    }
+
+    private Outcome done(MainAccess access, @Nullable Keyspace keyspace, @Nullable Keyspace former)
+            throws RefusedException, InterruptedException {
+        // A script's next command may use the new port.
+        await(parts.listeners().settled());
+        return new Outcome(
+                MemberIds.text(parts.local().memberId()),
+                access,
+                keyspace == null ? null : KeyspaceEntry.of(keyspace),
+                former == null ? null : KeyspaceEntry.of(former),
+                former == null
+                        ? null
+                        : parts.files().get().directory(former).toAbsolutePath().toString(),
+                change.action() == ChangeRequest.Action.UNDELETE
+                        && keyspace != null
+                        && keyspace.state() != Keyspace.State.DELETED
+                        && !parts.local().serves(keyspace.clusterId()),
+                AccessGains.between(catalog, parts.local().catalog()));
+    }
+
+    private static <T> T await(CompletionStage<T> stage)
+            throws RefusedException, InterruptedException {
+        try {
+            return stage.toCompletableFuture().get();
+        } catch (ExecutionException e) {
+            throw RefusedException.of(Objects.requireNonNullElse(e.getCause(), e));
+        }
+    }
+
+    private boolean isOfMain() {
+        return change.keyspace().equals(Catalog.MAIN);
+    }
+
+    private ChangeRequest.Settings settings() throws RefusedException {
+        ChangeRequest.Settings settings = change.settings();
+        if (settings == null) {
+            throw RefusedException.unmapped(
+                    "the change of " + SafeText.of(change.keyspace()) + " has no settings");
+        }
+        return settings;
+    }
+
+    private List<KeyspaceEntry> entries() {
+        return Lookup.entries(catalog, change.keyspace());
+    }
+
+    /** As it was before the change. */
+    private Keyspace live() throws RefusedException {
+        return before(Lookup.live(entries(), change.keyspace(), change.id()));
+    }
+
+    private Keyspace doomed() throws RefusedException {
+        return before(Lookup.toDelete(entries(), change.keyspace(), change.id()));
+    }
+
+    private Keyspace deleted() throws RefusedException {
+        return before(Lookup.deleted(entries(), change.keyspace(), change.id()));
+    }
+
+    private Keyspace before(KeyspaceEntry entry) {
+        return Objects.requireNonNull(catalog.byClusterId(MemberIds.parse(entry.id())));
+    }
+
+    /** Null if its files were not to be kept, and it is gone already. */
+    private @Nullable Keyspace now(Keyspace before) {
+        Keyspace now = parts.local().catalog().byClusterId(before.clusterId());
+        return now == null || now.isExpired() ? null : now;
+    }
+
+    private AddressRules addressRules() throws IOException {
+        return new AddressRules(
+                catalog, memberHosts(), parts.listeners(), certificates.ofClientPort());
+    }
+
+    private LockoutRules lockoutRules() {
+        return new LockoutRules(
+                catalog, memberHosts(), parts.listeners(), caller, change.ownServerNames());
+    }
+
+    private OpeningRules openingRules() throws RefusedException {
+        return new OpeningRules(catalog, settings().decisions(), parts.local().olderMembers());
+    }
+
+    private TenantRules tenantRules() {
+        return new TenantRules(
+                catalog,
+                parts.local().members().list().stream()
+                        .flatMap(member -> member.clientUrls().stream())
+                        .toList(),
+                change.force() ? List.of() : parts.listeners().tenants());
+    }
+
+    private Set<String> memberHosts() {
+        Set<String> hosts = new HashSet<>(Set.of("", "localhost"));
+        for (ClusterMember member : parts.local().members().list()) {
+            for (String url : member.clientUrls()) {
+                try {
+                    hosts.add(ListenUrl.parse(url).host().toLowerCase(Locale.ROOT));
+                } catch (IllegalArgumentException _) {
+                    // No client can use such a URL either.
+                }
+            }
+        }
+        return hosts;
+    }
+}

@@ -1,0 +1,86 @@
+package dev.plinth.keyspaces.admin;
+
+import dev.plinth.keyspaces.catalog.AccessPolicy;
+import dev.plinth.keyspaces.catalog.Address;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An operator's change. Each action ignores the fields that it does not need.
+ *
+ * @param keyspace its name; {@code main} can only be updated
+ * @param id its cluster ID, in hexadecimal; empty for the one that has this name now
+ * @param settings for a creation or an update
+ * @param keepMillis how long the files stay after a deletion or a restore
+ * @param content the snapshot to create or restore it from
+ * @param ownServerNames the TLS server names that the caller uses; an empty one for none
+ * @param force whether other connected clients may lose their store
+ */
+public record ChangeRequest(
+        Action action,
+        String keyspace,
+        String id,
+        @Nullable Settings settings,
+        long keepMillis,
+        @Nullable Content content,
+        List<String> ownServerNames,
+        boolean force) {
+    /** What to do. A repair concerns the member that gets the call. */
+    public enum Action {
+        CREATE,
+        UPDATE,
+        DELETE,
+        UNDELETE,
+        RESTORE,
+        REPAIR,
+        DISARM
+    }
+
+    /**
+     * New settings.
+     *
+     * @param before an update fails unless this is still the address
+     * @param decisions for an update; a keyspace only takes {@code ADMIT_ALL}, which allows it to
+     *     lose its last client name
+     */
+    public record Settings(
+            Address before,
+            Address address,
+            long quotaBytes,
+            List<AccessPolicy.Decision> decisions) {
+        public Settings(Address before, Address address, long quotaBytes) {
+            this(before, address, quotaBytes, List.of());
+        }
+
+        public Settings {
+            decisions = List.copyOf(Objects.requireNonNullElse(decisions, List.of()));
+            before = Objects.requireNonNullElse(before, Address.NONE);
+            Objects.requireNonNull(address, "the settings have no address");
+        }
+    }
+
+    /**
+     * A snapshot.
+     *
+     * @param upload the ID of its {@link Transfer}; a check does not need one
+     * @param revision its revision, which a restore compares with that of the live keyspace
+     */
+    public record Content(String upload, long bytes, long revision) {
+        public Content {
+            upload = Objects.requireNonNullElse(upload, "");
+        }
+    }
+
+    public ChangeRequest {
+        Objects.requireNonNull(action, "the action is missing or unknown");
+        Objects.requireNonNull(keyspace, "the keyspace is missing");
+        id = Objects.requireNonNullElse(id, "");
+        ownServerNames = List.copyOf(Objects.requireNonNullElse(ownServerNames, List.of("")));
+    }
+
+    public ChangeRequest with(Content snapshot) {
+        return new ChangeRequest(
+                action, keyspace, id, settings, keepMillis, snapshot, ownServerNames, force);
+    }
+}

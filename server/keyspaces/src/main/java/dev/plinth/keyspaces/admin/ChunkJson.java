@@ -1,0 +1,47 @@
+package dev.plinth.keyspaces.admin;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.StringValue;
+import com.google.protobuf.UnsafeByteOperations;
+import dev.plinth.server.clients.api.InsightCalls;
+import dev.plinth.walio.io.Check;
+import java.util.Base64;
+
+/**
+ * A JSON document whose field {@code data} is empty, and the Base64 that belongs there. Gson would
+ * copy a piece of a snapshot ten times, and the collections of that garbage stop all keyspaces.
+ */
+public record ChunkJson(StringValue document, String base64) {
+    private static final String FIELD = "\"data\":\"";
+
+    /** Takes the data out of a document. Data with escapes stays there, for Gson. */
+    static ChunkJson cut(StringValue message) {
+        String text = message.getValue();
+        int field = text.indexOf(FIELD);
+        int from = field + FIELD.length();
+        int to = field < 0 ? -1 : text.indexOf('"', from);
+        if (to < 0 || text.indexOf('\\', from, to) >= 0) {
+            return new ChunkJson(message, "");
+        }
+        return new ChunkJson(
+                StringValue.of(text.substring(0, from) + text.substring(to)),
+                text.substring(from, to));
+    }
+
+    public static ByteString base64Of(byte[] piece) {
+        return UnsafeByteOperations.unsafeWrap(Base64.getEncoder().encode(piece));
+    }
+
+    /** Encodes a document whose data is empty, and puts this into it without a copy. */
+    public static StringValue paste(Object document, ByteString base64) {
+        String text = InsightCalls.encode(document).getValue();
+        int field = text.indexOf(FIELD + '"');
+        Check.that(field >= 0, "the document has no empty data");
+        int at = field + FIELD.length();
+        ByteString whole =
+                ByteString.copyFromUtf8(text.substring(0, at))
+                        .concat(base64)
+                        .concat(ByteString.copyFromUtf8(text.substring(at)));
+        return StringValue.newBuilder().setValueBytes(whole).build();
+    }
+}

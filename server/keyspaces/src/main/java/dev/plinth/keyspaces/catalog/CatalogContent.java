@@ -1,0 +1,241 @@
+package dev.plinth.keyspaces.catalog;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/** The catalog in memory. Each change writes only the rows that it affects. Not thread-safe. */
+final class CatalogContent {
+    /** Beyond this number, the oldest retired names that no record has are forgotten. */
+    static final int RETIRED_MAX = 4096;
+
+    private static final String KEYSPACE = "keyspace/";
+    private static final String MAIN = "main";
+    private static final String LEAVING = "leaving/";
+    private static final String FENCE = "hold/";
+    private static final String SERVER_NAME = "retired-server-name/";
+    private static final String CLIENT_NAME = "retired-client-name/";
+
+    private final CatalogRows rows;
+    private final long homeId;
+    private final LongConsumer onKeyspace;
+    private final Map<Long, Keyspace> keyspaces = new TreeMap<>();
+    private final Set<Long> leaving = new TreeSet<>();
+    private final Map<String, RouteFence> fences = new TreeMap<>();
+
+    /** For the key of each retired name, a number that is higher for later ones. */
+    private final Map<String, Long> retired = new TreeMap<>();
+
+    private Address main = Address.NONE;
+    private AccessPolicy policy = AccessPolicy.NONE;
+    private @Nullable Address retiredNames;
+    private @Nullable Catalog published;
+
+    /**
+     * @param homeId the main store's cluster ID
+     * @param onKeyspace gets the cluster ID of each keyspace that changes
+     */
+    CatalogContent(CatalogRows rows, long homeId, LongConsumer onKeyspace) {
+        this.rows = rows;
+        this.homeId = homeId;
+        this.onKeyspace = onKeyspace;
+    }
+
+    /** Takes in a row that is stored already. */
+    void read(String key, ByteString value) throws IOException {
+        CatalogEncoding.In in = new CatalogEncoding.In(value);
+        if (key.startsWith(KEYSPACE)) {
+            Keyspace keyspace = CatalogEncoding.decodeKeyspace(value, homeId);
+            keyspaces.put(keyspace.clusterId(), keyspace);
+        } else if (key.equals(MAIN)) {
+            main = in.address();
+            policy = in.policy();
+        } else if (key.startsWith(LEAVING)) {
+            long member = in.number();
+            // After a restore, nobody is removing that member.
+            if (in.number() == homeId) {
+                leaving.add(member);
+            }
+        } else if (key.startsWith(FENCE)) {
+            fences.put(key.substring(FENCE.length()), new RouteFence(in.number(), in.ids()));
+        } else if (key.startsWith(SERVER_NAME) || key.startsWith(CLIENT_NAME)) {
+            retired.put(key, in.number());
+        } else {
+            throw new IOException("unknown kind of row");
+        }
+    }
+
+    /** Builds the catalog only when somebody asks, so that a series of changes costs one copy. */
+    Catalog catalog() {
+        if (retiredNames == null) {
+            retiredNames = new Address(0, retired(SERVER_NAME), retired(CLIENT_NAME));
+        }
+        if (published == null) {
+            published =
+                    new Catalog(
+                            new ArrayList<>(keyspaces.values()),
+                            main,
+                            leaving,
+                            retiredNames,
+                            fences,
+                            policy);
+        }
+        return published;
+    }
+
+    private List<String> retired(String prefix) {
+        return retired.keySet().stream()
+                .filter(key -> key.startsWith(prefix))
+                .map(key -> key.substring(prefix.length()))
+                .toList();
+    }
+
+    boolean isEmpty() {
+        return keyspaces.isEmpty()
+                && retired.isEmpty()
+                && main.equals(Address.NONE)
+                && policy.equals(AccessPolicy.NONE);
+    }
+
+    Collection<Keyspace> keyspaces() {
+        return keyspaces.values();
+    }
+
+    @Nullable Keyspace get(long clusterId) {
+        return keyspaces.get(clusterId);
+    }
+
+    Address main() {
+        return main;
+    }
+
+    AccessPolicy policy() {
+        return policy;
+    }
+
+    Set<Long> leaving() {
+        return leaving;
+    }
+
+    Map<String, RouteFence> fences() {
+        return fences;
+    }
+
+    /** One that waits for nobody has ended. */
+    void setFence(String key, RouteFence fence) {
+        if (fence.members().isEmpty()) {
+            fences.remove(key);
+            write(FENCE + key, null);
+        } else {
+            fences.put(key, fence);
+            write(
+                    FENCE + key,
+                    new CatalogEncoding.Out().numbers(fence.serial()).ids(fence.members()).bytes());
+        }
+    }
+
+    boolean isRetired(ClientRoute name) {
+        boolean isOfServer = name.kind() == ClientRoute.Kind.SERVER_NAME;
+        return retired.containsKey((isOfServer ? SERVER_NAME : CLIENT_NAME) + name.name());
+    }
+
+    void put(Keyspace keyspace) {
+        keyspaces.put(keyspace.clusterId(), keyspace);
+        write(
+                KEYSPACE + MemberIds.text(keyspace.clusterId()),
+                CatalogEncoding.encode(keyspace, homeId));
+        onKeyspace.accept(keyspace.clusterId());
+    }
+
+    void remove(long clusterId) {
+        keyspaces.remove(clusterId);
+        write(KEYSPACE + MemberIds.text(clusterId), null);
+        onKeyspace.accept(clusterId);
+    }
+
+    void setMain(Address address) {
+        main = address;
+        writeMain();
+    }
+
+    void setPolicy(AccessPolicy decided) {
+        if (!decided.equals(policy)) {
+            policy = decided;
+            writeMain();
+        }
+    }
+
+    private void writeMain() {
+        write(MAIN, new CatalogEncoding.Out().address(main).policy(policy).bytes());
+    }
+
+    void setLeaving(long member, boolean isLeaving) {
+        if (isLeaving ? leaving.add(member) : leaving.remove(member)) {
+            write(
+                    LEAVING + MemberIds.text(member),
+                    isLeaving ? new CatalogEncoding.Out().numbers(member, homeId).bytes() : null);
+        }
+    }
+
+    void retire(Address names) {
+        long number = retired.isEmpty() ? 0 : Collections.max(retired.values()) + 1;
+        for (String key : keys(names)) {
+            retired.put(key, number);
+            write(key, new CatalogEncoding.Out().numbers(number).bytes());
+            retiredNames = null;
+        }
+    }
+
+    /**
+     * A forgotten name is admitted wherever strangers are, so only an operator's command calls
+     * this. A name that a deleted keyspace has stays, or that would happen when it expires.
+     */
+    void forgetOldestRetired() {
+        if (retired.size() <= RETIRED_MAX) {
+            return;
+        }
+        Map<String, Long> unused = new TreeMap<>(retired);
+        keyspaces.values().forEach(each -> keys(each.address()).forEach(unused::remove));
+        unused.entrySet().stream()
+                .sorted(Map.Entry.comparingByValue())
+                .limit(Math.max(0, unused.size() - RETIRED_MAX))
+                .forEach(oldest -> forget(oldest.getKey()));
+    }
+
+    void reuse(Address names) {
+        keys(names).forEach(this::forget);
+    }
+
+    private void forget(String key) {
+        if (retired.remove(key) != null) {
+            write(key, null);
+            retiredNames = null;
+        }
+    }
+
+    private static List<String> keys(Address names) {
+        List<String> keys = new ArrayList<>();
+        names.serverNames().forEach(name -> keys.add(SERVER_NAME + name));
+        names.clientNames().forEach(name -> keys.add(CLIENT_NAME + name));
+        return keys;
+    }
+
+    private void write(String key, @Nullable ByteString value) {
+        published = null;
+        if (value == null) {
+            rows.delete(key);
+        } else {
+            rows.put(key, value);
+        }
+    }
+}

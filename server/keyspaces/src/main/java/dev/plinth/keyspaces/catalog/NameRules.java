@@ -1,0 +1,126 @@
+package dev.plinth.keyspaces.catalog;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.plinth.server.state.result.RefusedException;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/** The rules for names and addresses. */
+public final class NameRules {
+    /** Keeps a copy of the whole catalog small enough for one entry. */
+    private static final int ADDRESS_BYTES_MAX = 1024;
+
+    private static final int PORT_MAX = 65_535;
+    private static final int HOST_LENGTH_MAX = 253;
+    private static final int QUOTED_LENGTH_MAX = 100;
+    private static final Pattern LABEL = Pattern.compile("[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?");
+    private static final Pattern HOST_LABEL = Pattern.compile("[-_a-z0-9]{1,63}");
+    private static final Pattern NUMBERS = Pattern.compile("[0-9.]+");
+    private static final Pattern CONTROL = Pattern.compile("[\\x00-\\x1f\\x7f-\\x9f]");
+
+    private NameRules() {}
+
+    public static void checkName(String name) throws RefusedException {
+        if (name.equals(Catalog.MAIN)) {
+            throw refused("the name \"main\" stands for the cluster's own store");
+        }
+        if (!LABEL.matcher(name).matches()) {
+            throw refused(
+                    quoted(name)
+                            + " is no name for a keyspace: use up to 63 lower-case letters, digits"
+                            + " and hyphens, with no hyphen at either end");
+        }
+    }
+
+    public static void checkAddress(Address address) throws RefusedException {
+        if (address.port() < 0 || address.port() > PORT_MAX) {
+            throw refused("port " + address.port() + " is not between 1 and " + PORT_MAX);
+        }
+        int bytes = checkList(address.serverNames()) + checkList(address.clientNames());
+        if (bytes > ADDRESS_BYTES_MAX) {
+            throw refused(
+                    "the server names and client names have "
+                            + bytes
+                            + " bytes, and the limit is "
+                            + ADDRESS_BYTES_MAX);
+        }
+        for (String name : address.serverNames()) {
+            if (NUMBERS.matcher(name).matches() || name.contains(":")) {
+                throw refused(
+                        quoted(name)
+                                + " is no server name: TLS clients send neither IP addresses nor ports");
+            }
+            if (name.length() > HOST_LENGTH_MAX
+                    || !Arrays.stream(name.split("\\.", -1))
+                            .allMatch(HOST_LABEL.asMatchPredicate())) {
+                throw refused(
+                        quoted(name)
+                                + " is no server name: use a host name in lower case, without a wildcard or a final dot");
+            }
+        }
+        for (String name : address.clientNames()) {
+            if (name.isEmpty() || CONTROL.matcher(name).find()) {
+                throw refused(
+                        quoted(name)
+                                + " is no client name: it is empty or has a control character");
+            }
+        }
+    }
+
+    /** Returns the size of the names. */
+    private static int checkList(List<String> names) throws RefusedException {
+        HashSet<String> seen = new HashSet<>();
+        int bytes = 0;
+        for (String name : names) {
+            if (!seen.add(name)) {
+                throw refused(quoted(name) + " is given twice");
+            }
+            bytes += name.getBytes(UTF_8).length;
+        }
+        return bytes;
+    }
+
+    /** Refuses an address if a connection could mean both it and the other one. */
+    public static void checkApart(Address wanted, Address other, String owner)
+            throws RefusedException {
+        if (wanted.port() != 0 && wanted.port() == other.port()) {
+            throw refused("port " + wanted.port() + " belongs to " + quoted(owner));
+        }
+        for (String name : wanted.serverNames()) {
+            if (other.serverNames().contains(name)) {
+                throw refused("the server name " + quoted(name) + " belongs to " + quoted(owner));
+            }
+        }
+        for (String name : wanted.clientNames()) {
+            if (other.clientNames().contains(name)
+                    && hasOnlyClientNames(wanted)
+                    && hasOnlyClientNames(other)) {
+                throw refused(
+                        "the client name "
+                                + quoted(name)
+                                + " already leads to "
+                                + quoted(owner)
+                                + "; add a port or a server name, so that the client can choose");
+            }
+        }
+    }
+
+    static boolean hasOnlyClientNames(Address address) {
+        return address.port() == 0 && address.serverNames().isEmpty();
+    }
+
+    static String quoted(String text) {
+        String start =
+                text.length() > QUOTED_LENGTH_MAX
+                        ? text.substring(0, QUOTED_LENGTH_MAX) + "..."
+                        : text;
+        return '"' + CONTROL.matcher(start).replaceAll("?") + '"';
+    }
+
+    static RefusedException refused(String reason) {
+        return RefusedException.unmapped(reason);
+    }
+}

@@ -1,0 +1,103 @@
+package dev.plinth.keyspaces.catalog;
+
+import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.server.backup.archive.Lineage;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * Begins and ends each {@link RouteFence}. A route's owner is a keyspace's cluster ID, or a
+ * constant.
+ *
+ * @param members the IDs of all members
+ */
+record RouteFenceRules(CatalogContent content, Set<Long> members) {
+    private static final long MAIN = 0;
+    private static final long NOBODY = -1;
+
+    /** The present owners of all routes that a change can move. */
+    Map<ClientRoute, Long> owners(CatalogChange change) {
+        Stream<Address> addresses =
+                switch (change) {
+                    case CatalogChange.Create it -> Stream.of(it.address());
+                    case CatalogChange.Update it -> Stream.of(it.before(), it.after());
+                    case CatalogChange.Delete it -> addressOf(it.clusterId());
+                    case CatalogChange.Undelete it -> addressOf(it.clusterId());
+                    default -> Stream.empty();
+                };
+        Map<ClientRoute, Long> owners = new HashMap<>();
+        addresses
+                .flatMap(address -> ClientRoute.of(address).stream())
+                .forEach(route -> owners.put(route, owner(route)));
+        return owners;
+    }
+
+    private Stream<Address> addressOf(long clusterId) {
+        Keyspace keyspace = content.get(clusterId);
+        return keyspace == null ? Stream.empty() : Stream.of(keyspace.address());
+    }
+
+    /**
+     * @param before the {@link #owners} before the entry with this serial
+     */
+    void fenceMoved(Map<ClientRoute, Long> before, long serial) {
+        before.forEach((route, former) -> {
+            long owner = owner(route);
+            if (owner != NOBODY && !Lineage.isSame(owner, former)) {
+                content.setFence(route.key(), new RouteFence(serial, members));
+            }
+        });
+    }
+
+    /** A deleted keyspace owns what no other has, so that undeleting it needs only the quorum. */
+    private long owner(ClientRoute route) {
+        if (route.isIn(content.main())) {
+            return MAIN;
+        }
+        List<Keyspace> listing =
+                content.keyspaces().stream().filter(each -> route.isIn(each.address())).toList();
+        if (listing.isEmpty()) {
+            return route.kind() == ClientRoute.Kind.PORT || content.isRetired(route)
+                    ? NOBODY
+                    : MAIN;
+        }
+        List<Keyspace> live = prefer(listing, each -> each.state() != State.DELETED);
+        List<Keyspace> chosen = prefer(live, each -> NameRules.hasOnlyClientNames(each.address()));
+        long first = chosen.getFirst().clusterId();
+        return chosen.stream().allMatch(each -> Lineage.isSame(each.clusterId(), first))
+                ? first
+                : NOBODY;
+    }
+
+    private static List<Keyspace> prefer(List<Keyspace> all, Predicate<Keyspace> isPreferred) {
+        List<Keyspace> some = all.stream().filter(isPreferred).toList();
+        return some.isEmpty() ? all : some;
+    }
+
+    /** Also ends the wait for members that have left. */
+    void confirm(CatalogChange.Confirm change) {
+        Map.copyOf(content.fences())
+                .forEach((key, fence) -> {
+                    Set<Long> awaited = new HashSet<>(fence.members());
+                    awaited.retainAll(members);
+                    if (fence.serial() <= change.serial()) {
+                        awaited.remove(change.memberId());
+                    }
+                    if (!awaited.equals(fence.members())) {
+                        content.setFence(key, new RouteFence(fence.serial(), awaited));
+                    }
+                });
+    }
+
+    /** Whether a confirmation of this member would change anything. */
+    boolean awaits(long memberId) {
+        return content.fences().values().stream()
+                .map(RouteFence::members)
+                .anyMatch(awaited -> awaited.contains(memberId) || !members.containsAll(awaited));
+    }
+}

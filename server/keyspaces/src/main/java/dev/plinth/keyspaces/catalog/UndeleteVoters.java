@@ -1,0 +1,41 @@
+package dev.plinth.keyspaces.catalog;
+
+import java.util.function.LongPredicate;
+
+/**
+ * The voters with which a deleted keyspace would come back.
+ *
+ * @param all the assignments that may have a vote and could be missed
+ * @param able those of them that are known to have a vote, and can run
+ */
+public record UndeleteVoters(int all, int able) {
+    /**
+     * Counts the assignments of a deleted keyspace.
+     *
+     * @param canRun whether the member with this ID could run its replica again
+     */
+    public static UndeleteVoters of(Keyspace keyspace, LongPredicate canRun) {
+        int all = 0;
+        int able = 0;
+        for (long member : keyspace.assignments().keySet()) {
+            if (keyspace.origin().learners().contains(member)) {
+                continue;
+            }
+            if (!canRun.test(member)) {
+                all++;
+            } else if (!keyspace.origin().unconfirmed().contains(member)) {
+                all++;
+                able++;
+            } else if (keyspace.assignments().getOrDefault(member, member) != member) {
+                // The group may still count the replica that this one replaces.
+                all++;
+            }
+        }
+        return new UndeleteVoters(all, able);
+    }
+
+    /** Whether the group is sure to elect a leader. */
+    public boolean hasMajority() {
+        return 2 * able > all;
+    }
+}

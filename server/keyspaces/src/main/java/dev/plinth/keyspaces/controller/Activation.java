@@ -1,0 +1,159 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.catalog.CatalogChange;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.state.cluster.ClusterMember;
+import java.util.Collection;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tells the catalog who votes in a group. That ends a creation, which is given up if it never can
+ * end. Later, it decides whether a deleted keyspace can come back.
+ */
+final class Activation {
+    /** The founder activates at once. The others step in if it has stopped. */
+    private static final long DEPUTY_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+    /** How long a restore waits for the last voters before it ends without them. */
+    private static final long ABSENT_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+    /** How long the others have to finish without members that have left the cluster. */
+    private static final long ABANDONED_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    private static final long KEEP_MILLIS = TimeUnit.HOURS.toMillis(24);
+
+    private final ControllerContext context;
+    private final PendingOperations operations;
+    private @Nullable Long completeSinceNanos;
+    private @Nullable Long abandonedSinceNanos;
+
+    Activation(ControllerContext context, PendingOperations operations) {
+        this.context = context;
+        this.operations = operations;
+    }
+
+    /** The voters of the cluster that are no voters of the group yet. */
+    static List<ClusterMember> missing(
+            ControllerContext context, Keyspace keyspace, GroupView group) {
+        return context.main().members().list().stream()
+                .filter(member -> !member.isLearner() && !context.store().isLeaving(member.id()))
+                .filter(member ->
+                        !group.voters()
+                                .contains(keyspace.assignments().getOrDefault(member.id(), 0L)))
+                .toList();
+    }
+
+    /** Returns whether it has proposed something. */
+    boolean step(Keyspace keyspace, @Nullable Replica replica, boolean isDefective) {
+        if (keyspace.state() != Keyspace.State.CREATING || !context.catalogSync().isCurrent()) {
+            return false;
+        }
+        boolean isFounder = keyspace.founderId() == context.memberId();
+        List<ClusterMember> missing =
+                replica != null && replica.isAnnounced()
+                        ? missing(context, keyspace, context.state().group(replica))
+                        : null;
+        if (replica != null
+                && missing != null
+                && (missing.isEmpty() || mayEndWithout(missing, keyspace))
+                && keepsMajority(replica)) {
+            completeSinceNanos = completeSinceNanos == null ? operations.now() : completeSinceNanos;
+            long waitNanos =
+                    (isFounder ? 0 : DEPUTY_NANOS) + (missing.isEmpty() ? 0 : ABSENT_NANOS);
+            if (!operations.isOver(completeSinceNanos + waitNanos)) {
+                return false;
+            }
+            operations.propose(
+                    new CatalogChange.Activate(keyspace.clusterId(), context.clock().wallMillis()));
+            return true;
+        }
+        completeSinceNanos = null;
+        if ((isFounder && isDefective) || isAbandoned(keyspace, replica)) {
+            operations.log().warn("giving up a creation, because its first replicas are gone");
+            operations.propose(
+                    new CatalogChange.Delete(
+                            keyspace.clusterId(),
+                            context.keepUntil(KEEP_MILLIS),
+                            /* isOnlyIfCreating= */ true));
+            return true;
+        }
+        return false;
+    }
+
+    /** A removal does not wait for a group that is being created and has no leader. */
+    private boolean keepsMajority(Replica replica) {
+        return hasMajority(context.state().group(replica), staying());
+    }
+
+    private Set<Long> staying() {
+        return context.main().members().members().keySet().stream()
+                .filter(id -> !context.store().isLeaving(id))
+                .collect(Collectors.toSet());
+    }
+
+    /**
+     * A restore needs only most voters, and the others join its group when they are back. It waits
+     * for one that has an assignment, because the catalog then counts on its vote.
+     */
+    private boolean mayEndWithout(List<ClusterMember> missing, Keyspace keyspace) {
+        Keyspace serving = context.store().catalog().byName(keyspace.name());
+        long staying =
+                context.main().members().confState().voters().stream()
+                        .filter(id -> !context.store().isLeaving(id))
+                        .count();
+        return serving != null
+                && serving.state() == Keyspace.State.ACTIVE
+                && missing.size() * 2L < staying
+                && missing.stream()
+                        .noneMatch(member -> keyspace.assignments().containsKey(member.id()));
+    }
+
+    /**
+     * Each new voter speaks for itself, and the leader for the members that have left. This only
+     * reads what the replica knows, so a resting group stays at rest.
+     */
+    void confirmVote(Keyspace keyspace, Replica replica) {
+        Set<Long> members = context.main().members().members().keySet();
+        boolean isUnconfirmed = keyspace.origin().unconfirmed().contains(context.memberId());
+        if ((!isUnconfirmed && members.containsAll(keyspace.assignments().keySet()))
+                || !replica.isAnnounced()) {
+            return;
+        }
+        GroupView group = context.state().group(replica);
+        Set<Long> staying = staying();
+        if ((isUnconfirmed || group.leaderId() == replica.id())
+                && group.voters().contains(replica.id())
+                && group.voters().stream().allMatch(id -> isOnAny(id, staying))) {
+            operations.propose(
+                    new CatalogChange.Vote(keyspace.clusterId(), context.memberId(), replica.id()));
+        }
+    }
+
+    private static boolean isOnAny(long replicaId, Collection<Long> members) {
+        return members.stream().anyMatch(member -> ReplicaIds.isOn(replicaId, member));
+    }
+
+    /** A keyspace that is being created does not keep the cluster from removing its voters. */
+    private boolean isAbandoned(Keyspace keyspace, @Nullable Replica replica) {
+        Set<Long> members = context.main().members().members().keySet();
+        if (members.contains(keyspace.founderId())
+                && (replica == null || hasMajority(context.state().group(replica), members))) {
+            abandonedSinceNanos = null;
+            return false;
+        }
+        abandonedSinceNanos = abandonedSinceNanos == null ? operations.now() : abandonedSinceNanos;
+        return operations.isOver(abandonedSinceNanos + ABANDONED_NANOS);
+    }
+
+    /** A replica that waits for its first snapshot knows no voters. */
+    private static boolean hasMajority(GroupView group, Set<Long> members) {
+        long remaining = group.voters().stream().filter(id -> isOnAny(id, members)).count();
+        return group.voters().isEmpty() || remaining > group.voters().size() / 2;
+    }
+}

@@ -1,0 +1,92 @@
+package dev.plinth.keyspaces.controller;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a member tells the controllers of the others.
+ *
+ * @param clusterId that of its main store
+ * @param serial how many entries its copy of the catalog has seen
+ * @param wallMillis what its clock shows
+ * @param followsPolicy false for release 0.4.0
+ * @param lacksFiles whether the keyspace in question is deleted, and has no usable files there
+ * @param group null unless a replica of the keyspace in question serves there
+ */
+public record CatalogReport(
+        long memberId,
+        long clusterId,
+        long serial,
+        long wallMillis,
+        boolean followsPolicy,
+        boolean lacksFiles,
+        @Nullable GroupView group) {
+    public String toJson() {
+        JsonObject json = new JsonObject();
+        json.addProperty("member", MemberIds.text(memberId));
+        json.addProperty("cluster", MemberIds.text(clusterId));
+        json.addProperty("serial", serial);
+        json.addProperty("time", wallMillis);
+        json.addProperty("policy", followsPolicy);
+        if (lacksFiles) {
+            json.addProperty("lacksFiles", true);
+        }
+        if (group != null) {
+            json.addProperty("replica", MemberIds.text(group.replicaId()));
+            json.addProperty("leader", MemberIds.text(group.leaderId()));
+            json.add("voters", array(group.voters()));
+            json.add("learners", array(group.learners()));
+            json.add("removed", array(group.removed()));
+        }
+        return json.toString();
+    }
+
+    private static JsonArray array(Set<Long> ids) {
+        JsonArray array = new JsonArray();
+        ids.stream().sorted().map(MemberIds::text).forEach(array::add);
+        return array;
+    }
+
+    /** Returns null if the text is no report. */
+    static @Nullable CatalogReport parse(String text) {
+        try {
+            JsonObject json = JsonParser.parseString(text).getAsJsonObject();
+            GroupView group =
+                    json.has("replica")
+                            ? new GroupView(
+                                    id(json.get("replica")),
+                                    id(json.get("leader")),
+                                    ids(json.get("voters")),
+                                    ids(json.get("learners")),
+                                    ids(json.get("removed")))
+                            : null;
+            return new CatalogReport(
+                    id(json.get("member")),
+                    id(json.get("cluster")),
+                    json.get("serial").getAsLong(),
+                    json.get("time").getAsLong(),
+                    json.has("policy") && json.get("policy").getAsBoolean(),
+                    json.has("lacksFiles"),
+                    group);
+        } catch (RuntimeException _) {
+            // Gson has a different exception for each way in which a field can be wrong.
+            return null;
+        }
+    }
+
+    private static long id(JsonElement text) {
+        return MemberIds.parse(text.getAsString());
+    }
+
+    private static Set<Long> ids(JsonElement array) {
+        return array.getAsJsonArray().asList().stream()
+                .map(CatalogReport::id)
+                .collect(Collectors.toSet());
+    }
+}

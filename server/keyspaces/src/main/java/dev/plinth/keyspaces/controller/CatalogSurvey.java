@@ -1,0 +1,182 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What all other members have said at about one time.
+ *
+ * @param silences for each member without a report, its name and the reason
+ */
+record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
+    static final CatalogSurvey NOBODY = new CatalogSurvey(List.of(), List.of());
+
+    /** Never fails. */
+    static CompletionStage<CatalogSurvey> make(MainStore main, CatalogPeers peers, long clusterId) {
+        return make(main, peers, clusterId, new CompletableFuture<>());
+    }
+
+    /** The members that have not responded when {@code timeout} completes count as silent. */
+    static CompletionStage<CatalogSurvey> make(
+            MainStore main, CatalogPeers peers, long clusterId, CompletionStage<Void> timeout) {
+        CompletionStage<CatalogSurvey> all = CompletableFuture.completedStage(NOBODY);
+        for (ClusterMember member : main.members().list()) {
+            if (member.id() != main.memberId()) {
+                CompletionStage<CatalogSurvey> late =
+                        timeout.thenApply(_ -> silence(member, "does not respond"));
+                CompletionStage<CatalogSurvey> said =
+                        ask(main, peers, clusterId, member, 0).applyToEither(late, it -> it);
+                all = all.thenCombine(said, CatalogSurvey::plus);
+            }
+        }
+        return all;
+    }
+
+    static CompletionStage<CatalogSurvey> ask(
+            MainStore main, CatalogPeers peers, long clusterId, ClusterMember member, int url) {
+        if (url == member.peerUrls().size()) {
+            return CompletableFuture.completedStage(silence(member, "does not respond"));
+        }
+        return peers.ask(member.peerUrls().get(url), clusterId)
+                .thenApply(response -> read(main, member, response))
+                .exceptionallyCompose(_ -> ask(main, peers, clusterId, member, url + 1));
+    }
+
+    private static CatalogSurvey read(
+            MainStore main, ClusterMember member, CatalogPeers.Response response) {
+        if (response.status() == 404) {
+            return silence(member, "is an etcd, or a Plinth without keyspaces");
+        }
+        CatalogReport report =
+                response.status() == 200 ? CatalogReport.parse(response.text()) : null;
+        if (report == null) {
+            return silence(member, "is not ready (HTTP status " + response.status() + ")");
+        }
+        return report.memberId() == member.id() && report.clusterId() == main.clusterId()
+                ? new CatalogSurvey(List.of(report), List.of())
+                : silence(member, "does not respond: another member has its peer URL");
+    }
+
+    private static CatalogSurvey silence(ClusterMember member, String reason) {
+        return new CatalogSurvey(List.of(), List.of(describe(member) + " " + reason));
+    }
+
+    static String describe(ClusterMember member) {
+        String where =
+                member.name().isEmpty() ? String.join(",", member.peerUrls()) : member.name();
+        return "member " + MemberIds.text(member.id()) + " (" + where + ")";
+    }
+
+    private CatalogSurvey plus(CatalogSurvey more) {
+        return new CatalogSurvey(
+                Stream.concat(reports.stream(), more.reports.stream()).toList(),
+                Stream.concat(silences.stream(), more.silences.stream()).toList());
+    }
+
+    /** Describes each member that is not known to follow the catalog's policy. */
+    List<String> olderOrSilent(MainStore main) {
+        Set<Long> older =
+                reports.stream()
+                        .filter(report -> !report.followsPolicy())
+                        .map(CatalogReport::memberId)
+                        .collect(Collectors.toSet());
+        return Stream.concat(
+                        main.members().list().stream()
+                                .filter(member -> older.contains(member.id()))
+                                .map(member -> describe(member) + " runs Plinth 0.4.0"),
+                        silences.stream())
+                .toList();
+    }
+
+    private Stream<GroupView> groups() {
+        return reports.stream().map(CatalogReport::group).filter(Objects::nonNull);
+    }
+
+    /** Whether the other members' replicas are a majority of these voters. */
+    boolean hasMajorityOf(Set<Long> voters) {
+        return groups().filter(group -> voters.contains(group.replicaId())).count() * 2
+                > voters.size();
+    }
+
+    /**
+     * The view of a leader that a majority follows without this member; null if there is none. Such
+     * a leader has all that was committed, so this member's files can go.
+     */
+    @Nullable GroupView leader() {
+        return groups().filter(this::isFollowed).findFirst().orElse(null);
+    }
+
+    private boolean isFollowed(GroupView leader) {
+        long followers =
+                groups().filter(group -> group.leaderId() == leader.replicaId())
+                        .filter(group -> leader.voters().contains(group.replicaId()))
+                        .count();
+        return leader.leaderId() == leader.replicaId() && followers * 2 > leader.voters().size();
+    }
+
+    /** Whether the clocks of most voters have reached a time that this member's has. */
+    boolean isTimeReached(long wallMillis, MainStore main) {
+        List<Long> voters = main.members().confState().voters();
+        Stream<Long> others =
+                reports.stream()
+                        .filter(it -> it.wallMillis() >= wallMillis)
+                        .map(CatalogReport::memberId);
+        return Stream.concat(Stream.of(main.memberId()), others).filter(voters::contains).count()
+                        * 2
+                > voters.size();
+    }
+
+    /**
+     * Lengthens a time to keep files by as much as this member's clock is behind the middle one,
+     * because the others decide when that time is over.
+     */
+    long allowingForLag(long keepMillis, long ownMillis) {
+        List<Long> clocks =
+                Stream.concat(Stream.of(ownMillis), reports.stream().map(CatalogReport::wallMillis))
+                        .sorted()
+                        .toList();
+        long lagMillis = clocks.get(clocks.size() / 2) - ownMillis;
+        long kept = Math.max(0, keepMillis);
+        return kept + Math.clamp(lagMillis, 0, Long.MAX_VALUE - kept);
+    }
+
+    /** Why there is no {@link #leader}, for an operator. */
+    String obstacle() {
+        List<String> parts = new ArrayList<>();
+        parts.add(
+                silences.isEmpty() && groups().findAny().isEmpty()
+                        ? "no other member serves the keyspace; if its files are gone everywhere, restore it from a snapshot, or delete it"
+                        : "the other replicas have no leader with a majority");
+        parts.addAll(silences);
+        return String.join("; ", parts);
+    }
+
+    /**
+     * An ID that this member has never had. The group is asked too, because a restore may have
+     * taken the catalog back.
+     */
+    long nextId(long memberId, List<Long> ownIds) {
+        Stream<Long> known =
+                groups().flatMap(it -> Stream.of(it.voters(), it.learners(), it.removed()))
+                        .flatMap(Set::stream);
+        long latest = memberId;
+        for (long id : Stream.concat(ownIds.stream(), known).toList()) {
+            if (ReplicaIds.isOn(id, memberId)
+                    && ReplicaIds.generation(id, memberId)
+                            > ReplicaIds.generation(latest, memberId)) {
+                latest = id;
+            }
+        }
+        return ReplicaIds.next(latest);
+    }
+}

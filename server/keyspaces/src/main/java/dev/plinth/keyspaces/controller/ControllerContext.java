@@ -1,0 +1,65 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.catalog.CatalogStore;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.keyspaces.replica.Replicas;
+import dev.plinth.server.observability.Log;
+import dev.plinth.walio.io.Clock;
+import java.util.function.LongConsumer;
+
+/**
+ * What the parts of the controller share.
+ *
+ * @param files for work on the replicas' files
+ * @param surveys for questions that many keyspaces may have at once
+ * @param enqueue makes the controller look at a keyspace in this turn
+ */
+record ControllerContext(
+        ControllerState state,
+        ControllerEvents events,
+        ReplicaController.Host host,
+        TaskQueue tasks,
+        TaskQueue.Limiter files,
+        TaskQueue.Limiter surveys,
+        StartLimiter starts,
+        CatalogSync catalogSync,
+        LongConsumer enqueue) {
+    CatalogStore store() {
+        return state.store();
+    }
+
+    MainStore main() {
+        return state.main();
+    }
+
+    long memberId() {
+        return state.memberId();
+    }
+
+    Replicas replicas() {
+        return host.replicas();
+    }
+
+    Clock clock() {
+        return host.clock();
+    }
+
+    Log log() {
+        return host.log();
+    }
+
+    /** Whether a later replica of this member has the assignment. */
+    boolean isOutdated(long replicaId, Keyspace keyspace) {
+        long member = memberId();
+        return ReplicaIds.generation(replicaId, member)
+                < ReplicaIds.generation(
+                        keyspace.assignments().getOrDefault(member, member), member);
+    }
+
+    /** The time after which a keyspace that is deleted now loses its files. */
+    long keepUntil(long keepMillis) {
+        long now = clock().wallMillis();
+        return now + Math.clamp(keepMillis, 0, Long.MAX_VALUE - now);
+    }
+}

@@ -1,0 +1,233 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.CatalogChange;
+import dev.plinth.keyspaces.catalog.CatalogStore;
+import dev.plinth.keyspaces.catalog.ClientRoute;
+import dev.plinth.keyspaces.catalog.RouteFence;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.walio.io.Clock;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
+import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** What the controller publishes. It works without one, and then has no replicas. */
+public final class ControllerState implements LocalKeyspaces {
+    static final String BEHIND =
+            "this member has missed changes of the list of keyspaces while it ran an earlier release,"
+                    + " and is fetching them; try again, or use another member";
+
+    private final CatalogStore store;
+    private final MainStore main;
+    private final Clock clock;
+    private final Function<Replica, GroupView> groups;
+    private final Map<Long, Replica> replicas = new ConcurrentHashMap<>();
+    private final Map<Long, String> troubles = new ConcurrentHashMap<>();
+    private final Set<Long> deletedWithoutFiles = ConcurrentHashMap.newKeySet();
+    private final StartDemands demands = new StartDemands();
+    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+    private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
+    private volatile LongPredicate starting = _ -> false;
+    private volatile List<String> olderMembers = List.of();
+    private volatile Supplier<CompletionStage<Void>> ports =
+            () -> CompletableFuture.completedStage(null);
+
+    /**
+     * Creates the view of a member.
+     *
+     * @param groups {@link GroupView#of}, unless the replicas are no real ones
+     */
+    public ControllerState(
+            CatalogStore store, MainStore main, Clock clock, Function<Replica, GroupView> groups) {
+        this.store = store;
+        this.main = main;
+        this.clock = clock;
+        this.groups = groups;
+    }
+
+    @Override
+    public Catalog catalog() {
+        return store.catalog();
+    }
+
+    @Override
+    public ClusterView members() {
+        return main.members();
+    }
+
+    @Override
+    public long memberId() {
+        return main.memberId();
+    }
+
+    @Override
+    public @Nullable Replica replica(long clusterId) {
+        return replicas.get(clusterId);
+    }
+
+    @Override
+    public Collection<Replica> replicas() {
+        return List.copyOf(replicas.values());
+    }
+
+    @Override
+    public @Nullable String trouble(long clusterId) {
+        return troubles.get(clusterId);
+    }
+
+    @Override
+    public void clientWaits(long clusterId) {
+        demands.addClient(clusterId);
+    }
+
+    @Override
+    public boolean isStarting(long clusterId) {
+        return starting.test(clusterId);
+    }
+
+    void followStarts(LongPredicate isStarting) {
+        starting = isStarting;
+    }
+
+    /** A client of another member waits for a keyspace, which needs this member's replica. */
+    public void peerWaits(long clusterId) {
+        if (catalog().byClusterId(clusterId) != null) {
+            demands.addPeer(clusterId);
+        }
+    }
+
+    @Override
+    public boolean isBehind() {
+        return store.isBehind();
+    }
+
+    @Override
+    public List<String> olderMembers() {
+        return olderMembers;
+    }
+
+    void setOlderMembers(List<String> found) {
+        olderMembers = List.copyOf(found);
+    }
+
+    @Override
+    public CompletionStage<Void> setLeaving(long memberId, boolean isLeaving) {
+        return change(new CatalogChange.Leave(memberId, isLeaving));
+    }
+
+    @Override
+    public void onChange(Runnable listener) {
+        listeners.add(listener);
+    }
+
+    @Override
+    public void onReplicaChange(LongConsumer listener) {
+        replicaListeners.add(listener);
+    }
+
+    @Override
+    public @Nullable String fenceOn(Address address) {
+        for (ClientRoute route : ClientRoute.of(address)) {
+            RouteFence fence = catalog().fences().get(route.key());
+            if (fence != null) {
+                return route.key()
+                        + " serves nobody until "
+                        + members().list().stream()
+                                .filter(member -> fence.members().contains(member.id()))
+                                .map(CatalogSurvey::describe)
+                                .reduce((some, next) -> some + " and " + next)
+                                .orElse("the cluster")
+                        + " has confirmed it. Let such a member catch up on this release, or stop and remove it";
+            }
+        }
+        return null;
+    }
+
+    /** What this member tells another one that asks about a keyspace, or about none with 0. */
+    public CatalogReport report(long clusterId) {
+        Replica replica = replicas.get(clusterId);
+        boolean serves = replica != null && replica.isAnnounced() && replica.end() == null;
+        return new CatalogReport(
+                main.memberId(),
+                main.clusterId(),
+                store.serial(),
+                clock.wallMillis(),
+                /* followsPolicy= */ true,
+                deletedWithoutFiles.contains(clusterId),
+                replica != null && serves ? groups.apply(replica) : null);
+    }
+
+    /** A copy that is behind would report another result than the cluster's. */
+    CompletionStage<Void> change(CatalogChange change) {
+        return store.isBehind()
+                ? CompletableFuture.failedStage(RefusedException.unmapped(BEHIND))
+                : main.propose(store.encode(change));
+    }
+
+    /**
+     * Call this before the controller's first turn.
+     *
+     * @param settled completes when the open connections follow the catalog as it is then
+     */
+    public void routeWith(Supplier<CompletionStage<Void>> settled) {
+        ports = settled;
+    }
+
+    CompletionStage<Void> portsSettled() {
+        return ports.get();
+    }
+
+    StartDemands demands() {
+        return demands;
+    }
+
+    CatalogStore store() {
+        return store;
+    }
+
+    MainStore main() {
+        return main;
+    }
+
+    GroupView group(Replica replica) {
+        return groups.apply(replica);
+    }
+
+    void setReplica(long clusterId, @Nullable Replica replica) {
+        replicas.compute(clusterId, (_, _) -> replica);
+    }
+
+    void setTrouble(long clusterId, @Nullable String trouble) {
+        troubles.compute(clusterId, (_, _) -> trouble);
+    }
+
+    /** Notes whether this member could not run a deleted keyspace again. */
+    void setLacksFiles(long clusterId, boolean lacksFiles) {
+        if (lacksFiles) {
+            deletedWithoutFiles.add(clusterId);
+        } else {
+            deletedWithoutFiles.remove(clusterId);
+        }
+    }
+
+    void announce(Collection<Long> changedReplicas) {
+        for (long clusterId : changedReplicas) {
+            replicaListeners.forEach(listener -> listener.accept(clusterId));
+        }
+        listeners.forEach(Runnable::run);
+    }
+}

@@ -1,0 +1,230 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.CatalogChange;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.backup.archive.Lineage;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.state.result.RefusedException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One call that creates or restores a keyspace. It makes the files and gets them into the catalog.
+ * The reconcilers do the rest, and also clear up, so nothing depends on this object after a crash.
+ */
+final class Creation {
+    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+    /** The others need longer to receive a snapshot than this member needs to read it. */
+    private static final int TRANSFER_FACTOR = 20;
+
+    /**
+     * What the operator wants.
+     *
+     * @param keepMillis how long to keep the keyspace that it replaces; null for a new one
+     */
+    record Order(
+            String name,
+            Address address,
+            long quotaBytes,
+            @Nullable Path snapshot,
+            @Nullable Long keepMillis) {}
+
+    private final Order order;
+    private final long clusterId;
+    private final ControllerContext context;
+    private final CompletableFuture<Keyspace> done;
+    private final Backoff backoff = new Backoff();
+
+    Creation(
+            Order order,
+            long clusterId,
+            ControllerContext context,
+            CompletableFuture<Keyspace> done) {
+        this.order = order;
+        this.clusterId = clusterId;
+        this.context = context;
+        this.done = done;
+    }
+
+    boolean isDone() {
+        return done.isDone();
+    }
+
+    void start() {
+        context.tasks()
+                .then(
+                        context.main()
+                                .catchUp()
+                                .thenCompose(_ ->
+                                        CatalogSurvey.make(
+                                                context.main(), context.host().peers(), 0)),
+                        this::check,
+                        failure ->
+                                fail(
+                                        "nothing was changed, because the main store does not respond: "
+                                                + OperatorRequests.text(failure)));
+    }
+
+    private void check(CatalogSurvey survey) {
+        if (isDone()) {
+            return;
+        }
+        if (context.store().isBehind()) {
+            fail(ControllerState.BEHIND);
+            return;
+        }
+        Keyspace replaced =
+                order.keepMillis() == null ? null : context.store().catalog().byName(order.name());
+        if (order.keepMillis() != null && replaced == null) {
+            fail("there is no keyspace of that name to restore; create it from the snapshot");
+            return;
+        }
+        if (replaced != null && !Lineage.isSame(replaced.clusterId(), clusterId)) {
+            fail("nothing was changed, because the keyspace of that name is a new one; try again");
+            return;
+        }
+        CatalogChange.Create change =
+                new CatalogChange.Create(
+                        order.name(),
+                        clusterId,
+                        order.address(),
+                        order.quotaBytes(),
+                        context.memberId(),
+                        replaced == null ? 0 : replaced.clusterId(),
+                        order.keepMillis() == null
+                                ? 0
+                                : survey.allowingForLag(
+                                        order.keepMillis(), context.clock().wallMillis()));
+        try {
+            Keyspace keyspace = context.store().preview(change);
+            if (replaced == null ? survey.silences().isEmpty() : hasMajority(survey)) {
+                found(keyspace, change);
+            } else {
+                fail(
+                        (replaced == null
+                                        ? "a new keyspace needs all members, but "
+                                        : "nothing was changed: a restore needs most voters, but ")
+                                + String.join(", and ", survey.silences())
+                                + "; start, upgrade or remove such a member first");
+            }
+        } catch (RefusedException refused) {
+            fail(OperatorRequests.text(refused));
+        }
+    }
+
+    /**
+     * A restore moves no port or name, so it can do without some members. It must, because a
+     * keyspace without a leader blocks their removal.
+     */
+    private boolean hasMajority(CatalogSurvey survey) {
+        List<Long> voters = context.main().members().confState().voters();
+        long others =
+                survey.reports().stream()
+                        .map(CatalogReport::memberId)
+                        .filter(voters::contains)
+                        .count();
+        return (others + 1) * 2 > voters.size();
+    }
+
+    /** This may take minutes, so it does not use one of the places for the others' files. */
+    private void found(Keyspace keyspace, CatalogChange.Create change) {
+        long startNanos = context.clock().monotonicNanos();
+        context.tasks()
+                .then(
+                        context.tasks()
+                                .blocking(() -> {
+                                    context.host().pendingCreations().add(clusterId);
+                                    context.replicas()
+                                            .found(keyspace, context.memberId(), order.snapshot());
+                                    return true;
+                                }),
+                        _ -> {
+                            long tookNanos = context.clock().monotonicNanos() - startNanos;
+                            context.tasks()
+                                    .after(
+                                            PATIENCE_NANOS + TRANSFER_FACTOR * tookNanos,
+                                            () -> fail(progress()));
+                            propose(change);
+                        },
+                        failure -> fail("nothing was changed: " + OperatorRequests.text(failure)));
+    }
+
+    private void propose(CatalogChange.Create change) {
+        if (isDone() || context.store().get(clusterId) != null) {
+            return;
+        }
+        context.tasks()
+                .then(
+                        context.state().change(change),
+                        _ -> context.enqueue().accept(clusterId),
+                        failure -> {
+                            if (RefusedException.of(failure).error() == EtcdError.UNMAPPED
+                                    && context.store().get(clusterId) == null) {
+                                fail(OperatorRequests.text(failure));
+                            } else {
+                                context.tasks().after(backoff.next(), () -> propose(change));
+                            }
+                        });
+    }
+
+    /** Call this after each change of the keyspace or its replica. */
+    void checkProgress() {
+        Keyspace keyspace = context.store().get(clusterId);
+        Replica replica = context.state().replica(clusterId);
+        if (keyspace == null) {
+            return;
+        }
+        if (keyspace.state() == Keyspace.State.DELETED) {
+            fail("the keyspace was deleted before its creation had ended");
+        } else if (keyspace.state() == Keyspace.State.ACTIVE
+                && replica != null
+                && replica.isAnnounced()) {
+            done.complete(keyspace);
+        }
+    }
+
+    /** How far the creation has come, and what becomes of it without this call. */
+    String progress() {
+        Keyspace keyspace = context.store().get(clusterId);
+        if (keyspace == null) {
+            return "the main store has not confirmed the creation; the list of keyspaces will show whether it goes on";
+        }
+        Replica replica = context.state().replica(clusterId);
+        String trouble = context.state().trouble(clusterId);
+        String here =
+                "it does not serve on this member yet" + (trouble == null ? "" : ": " + trouble);
+        if (keyspace.state() == Keyspace.State.ACTIVE) {
+            return "the keyspace is active, but " + here;
+        }
+        String missing =
+                replica == null
+                        ? ""
+                        : Activation.missing(context, keyspace, context.state().group(replica))
+                                .stream()
+                                .map(CatalogSurvey::describe)
+                                .collect(Collectors.joining(" and "));
+        String cause =
+                !missing.isEmpty()
+                        ? "it waits for " + missing
+                        : replica != null && replica.isAnnounced()
+                                ? "it waits for the main store"
+                                : here;
+        return "the keyspace is still being created, and "
+                + cause
+                + "; that goes on until you delete it"
+                + (order.keepMillis() == null ? "" : ", and the old one serves meanwhile");
+    }
+
+    void fail(String reason) {
+        if (done.completeExceptionally(RefusedException.unmapped(reason))) {
+            context.enqueue().accept(clusterId);
+        }
+    }
+}

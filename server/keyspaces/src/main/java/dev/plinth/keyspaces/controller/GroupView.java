@@ -1,0 +1,29 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.state.cluster.ClusterView;
+import java.util.Set;
+
+/**
+ * A keyspace's raft group, as one of its replicas sees it.
+ *
+ * @param leaderId 0 if it knows of none
+ */
+public record GroupView(
+        long replicaId, long leaderId, Set<Long> voters, Set<Long> learners, Set<Long> removed) {
+    public GroupView {
+        voters = Set.copyOf(voters);
+        learners = Set.copyOf(learners);
+        removed = Set.copyOf(removed);
+    }
+
+    public static GroupView of(Replica replica) {
+        ClusterView view = replica.opened().membership().view();
+        return new GroupView(
+                replica.id(),
+                replica.opened().consensus().member().leaderId(),
+                Set.copyOf(view.confState().voters()),
+                Set.copyOf(view.confState().learners()),
+                view.removed());
+    }
+}

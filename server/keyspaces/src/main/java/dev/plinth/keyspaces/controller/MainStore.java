@@ -1,0 +1,97 @@
+package dev.plinth.keyspaces.controller;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.replication.maintenance.InternalProposer;
+import dev.plinth.server.replication.member.EntryProposal;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.apply.ExtensionChange;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.result.ApplyResult;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** What the controller needs of the cluster's own store. Any thread; each stage ends in time. */
+public interface MainStore {
+    long memberId();
+
+    long clusterId();
+
+    ClusterView members();
+
+    /** Proposes a change of the catalog. Completes when it is applied here. */
+    CompletionStage<Void> propose(ByteString change);
+
+    /** Completes once this member has applied all that is committed now. */
+    CompletionStage<Void> catchUp();
+
+    /** Makes all that is applied durable in the database. Only this method blocks. */
+    void save();
+
+    static MainStore of(OpenedMember opened) {
+        LocalMember member = opened.consensus().member();
+        return new MainStore() {
+            @Override
+            public long memberId() {
+                return member.memberId();
+            }
+
+            @Override
+            public long clusterId() {
+                return member.clusterId();
+            }
+
+            @Override
+            public ClusterView members() {
+                return opened.membership().view();
+            }
+
+            @Override
+            public CompletionStage<Void> propose(ByteString change) {
+                CompletableFuture<Void> done = new CompletableFuture<>();
+                long id = member.nextRequestId();
+                member.propose(
+                        new EntryProposal(id, ExtensionChange.entry(id, change)) {
+                            @Override
+                            public void applied(ApplyResult result) {
+                                if (result instanceof ApplyResult.Refused(RefusedException why)) {
+                                    failed(why);
+                                } else {
+                                    done.complete(null);
+                                }
+                            }
+
+                            @Override
+                            public void failed(RefusedException reason) {
+                                done.completeExceptionally(reason);
+                            }
+
+                            // A flood in the main store must not keep replicas from their
+                            // assignments.
+                            @Override
+                            public boolean isPriority() {
+                                return true;
+                            }
+                        });
+                return done;
+            }
+
+            @Override
+            public CompletionStage<Void> catchUp() {
+                return new InternalProposer(member).afterBarrier();
+            }
+
+            @Override
+            public void save() {
+                Backend backend = opened.backend().get();
+                long index = backend.consistentIndex();
+                backend.forceCommit();
+                if (backend.damage() != null || backend.durableConsistentIndex() < index) {
+                    throw new IllegalStateException("the database takes no writes");
+                }
+            }
+        };
+    }
+}

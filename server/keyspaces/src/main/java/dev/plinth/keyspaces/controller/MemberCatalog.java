@@ -1,0 +1,108 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.catalog.CatalogRows;
+import dev.plinth.keyspaces.catalog.CatalogStore;
+import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.Membership;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+
+/**
+ * Connects the catalog with a member's main store. This is all that runs while there are no
+ * keyspaces. It has neither sockets nor threads.
+ */
+public final class MemberCatalog {
+    private final OpenedMember member;
+    private final ControllerEvents events = new ControllerEvents();
+    private final CatalogStore store;
+
+    /** Only for the apply loop, once that runs. */
+    private Backend loaded;
+
+    private MemberCatalog(OpenedMember member) {
+        Membership membership = member.membership();
+        this.member = member;
+        this.store =
+                new CatalogStore(
+                        CatalogRows.of(member.backend()),
+                        membership.clusterId(),
+                        membership::view,
+                        events);
+        this.loaded = member.backend().get();
+    }
+
+    /** Call this before the first entry is applied, and never for a keyspace's own store. */
+    public static MemberCatalog open(OpenedMember member) throws StartException {
+        MemberCatalog catalog = new MemberCatalog(member);
+        try {
+            loadAtStart(catalog.store, catalog.loaded, member.membership().view());
+        } catch (IOException e) {
+            throw new StartException(unreadable(e), e);
+        }
+        member.additions().accept(catalog.store);
+        member.membership().onChange(catalog::membersChanged);
+        return catalog;
+    }
+
+    /**
+     * A restore, also by etcdutl, begins a log with one entry for each member. Any other log has
+     * more than those before it has a keyspace, and so has that of a restore which has brought the
+     * keyspaces back too. The marks reach the file with the next index at the latest.
+     */
+    static void loadAtStart(CatalogStore store, Backend backend, ClusterView members)
+            throws IOException {
+        store.load();
+        if (backend.consistentIndex() <= members.members().size()) {
+            backend.beginMaintenance();
+            try {
+                store.disown();
+            } finally {
+                backend.endMaintenance();
+            }
+        }
+    }
+
+    @SuppressWarnings("ReferenceEquality")
+    private void membersChanged() {
+        if (member.backend().get() != loaded) {
+            loaded = member.backend().get();
+            try {
+                store.load();
+            } catch (IOException e) {
+                throw new UncheckedIOException(unreadable(e), e);
+            }
+        }
+        events.membersChanged();
+    }
+
+    private static String unreadable(IOException e) {
+        return "cannot read the list of keyspaces: " + e.getMessage();
+    }
+
+    public CatalogStore store() {
+        return store;
+    }
+
+    public ControllerEvents events() {
+        return events;
+    }
+
+    /** Whether this member keeps etcd and Plinth up to 0.4.0 out. Any thread. */
+    public boolean refusesOlderMembers() {
+        return store.refusesOlderMembers();
+    }
+
+    /** Whether the member needs a {@link ReplicaController}. Any thread. */
+    public boolean needsController() {
+        return !store.isUnused() || events.isAsked();
+    }
+
+    /** Creates the view that a controller and the other parts share. */
+    public ControllerState newView() {
+        return new ControllerState(
+                store, MainStore.of(member), member.around().clock(), GroupView::of);
+    }
+}

@@ -1,0 +1,344 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.catalog.AccessPolicy;
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.CatalogChange;
+import dev.plinth.keyspaces.catalog.ClientRoute;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.UndeleteVoters;
+import dev.plinth.keyspaces.local.KeyspaceControl;
+import dev.plinth.server.backup.archive.Lineage;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.result.RefusedException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.LongFunction;
+import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Carries out the operator's changes. */
+final class OperatorRequests implements KeyspaceControl {
+    /** Some changes need only the quorum, so they do not wait long for a member that is silent. */
+    private static final long SURVEY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** An undelete that waits for this member's replica. */
+    private record Start(long clusterId, CompletableFuture<Void> done) {}
+
+    private final ControllerContext context;
+    private final FenceConfirmations confirmations;
+    private final LongFunction<ReplicaReconciler> reconcilers;
+
+    /** Only for the controller's turns. */
+    private final Map<Long, Creation> creations = new HashMap<>();
+
+    /** Only for the controller's turns. */
+    private final List<Start> starts = new ArrayList<>();
+
+    /** Guarded by this, so that no call is posted after the controller's last turn. */
+    private boolean isStopped;
+
+    OperatorRequests(
+            ControllerContext context,
+            FenceConfirmations confirmations,
+            LongFunction<ReplicaReconciler> reconcilers) {
+        this.context = context;
+        this.confirmations = confirmations;
+        this.reconcilers = reconcilers;
+    }
+
+    @Override
+    public CompletionStage<Keyspace> create(
+            String name, Address address, long quotaBytes, @Nullable Path snapshot) {
+        return begin(new Creation.Order(name, address, quotaBytes, snapshot, null))
+                .thenCompose(made -> confirmed(address).thenApply(_ -> made));
+    }
+
+    @Override
+    public CompletionStage<Keyspace> restore(String name, Path snapshot, long keepMillis) {
+        return begin(new Creation.Order(name, Address.NONE, 0, snapshot, keepMillis));
+    }
+
+    private CompletionStage<Keyspace> begin(Creation.Order order) {
+        return inTurn(done -> {
+            Keyspace replaced =
+                    order.keepMillis() == null
+                            ? null
+                            : context.store().catalog().byName(order.name());
+            long clusterId =
+                    replaced == null
+                            ? context.host().random().nextLong()
+                            : Lineage.next(replaced.clusterId(), context.host().random());
+            Creation creation = new Creation(order, clusterId, context, done);
+            creations.put(clusterId, creation);
+            creation.start();
+        });
+    }
+
+    @Override
+    public CompletionStage<Void> update(
+            String name, Address before, Address after, long quotaBytes) {
+        // The main store's list is how an operator gets back in, so it never needs all members.
+        boolean gains =
+                !name.equals(Catalog.MAIN)
+                        && !ClientRoute.of(before).containsAll(ClientRoute.of(after));
+        CompletionStage<CatalogSurvey> members =
+                gains
+                        ? CatalogSurvey.make(context.main(), context.host().peers(), 0)
+                        : CompletableFuture.completedStage(CatalogSurvey.NOBODY);
+        return members.thenCompose(survey ->
+                        survey.silences().isEmpty()
+                                ? change(new CatalogChange.Update(name, before, after, quotaBytes))
+                                : CompletableFuture.failedStage(
+                                        RefusedException.unmapped(
+                                                "nothing was changed: a new port or name needs all members, but "
+                                                        + String.join(
+                                                                ", and ", survey.silences()))))
+                .thenCompose(_ -> confirmed(after.equals(before) ? Address.NONE : after));
+    }
+
+    @Override
+    public CompletionStage<Void> decide(AccessPolicy.Decision decision) {
+        CatalogChange change = new CatalogChange.Decide(decision);
+        if (!needsAllMembers(decision)) {
+            return change(change);
+        }
+        return CatalogSurvey.make(context.main(), context.host().peers(), 0)
+                .thenApply(survey -> survey.olderOrSilent(context.main()))
+                .thenCompose(older ->
+                        older.isEmpty()
+                                ? change(change)
+                                : CompletableFuture.failedStage(
+                                        RefusedException.unmapped(
+                                                "all members must follow --admit and --older-members, but "
+                                                        + String.join(", and ", older)
+                                                        + "; upgrade, start or remove such a member first")));
+    }
+
+    /**
+     * A member of release 0.4.0 passes over a decision for good. After its upgrade, it would admit
+     * other clients than the rest, or undo the operator's permission of older members.
+     */
+    private boolean needsAllMembers(AccessPolicy.Decision decision) {
+        AccessPolicy policy = context.store().policy();
+        return decision.restricts()
+                ? !context.store().refusesOlderMembers()
+                : !policy.refusesOlderMembers() && !policy.after(decision).equals(policy);
+    }
+
+    /** Completes when clients can use an address. */
+    private CompletionStage<Void> confirmed(Address address) {
+        return inTurn(done -> confirmations.await(address, done));
+    }
+
+    @Override
+    public CompletionStage<Void> delete(long clusterId, long keepMillis) {
+        return surveyBriefly(0)
+                .thenApply(
+                        survey -> survey.allowingForLag(keepMillis, context.clock().wallMillis()))
+                .thenCompose(millis ->
+                        change(
+                                new CatalogChange.Delete(
+                                        clusterId,
+                                        context.keepUntil(millis),
+                                        /* isOnlyIfCreating= */ false)));
+    }
+
+    private CompletionStage<CatalogSurvey> surveyBriefly(long clusterId) {
+        return inTurn(done -> {
+            CompletableFuture<Void> timeout = new CompletableFuture<>();
+            var _ =
+                    CatalogSurvey.make(context.main(), context.host().peers(), clusterId, timeout)
+                            .thenAccept(done::complete);
+            context.tasks().after(SURVEY_NANOS, () -> timeout.complete(null));
+        });
+    }
+
+    @Override
+    public CompletionStage<Void> undelete(long clusterId) {
+        return surveyBriefly(clusterId)
+                .thenCompose(survey -> requireFiles(clusterId, survey))
+                .thenCompose(_ -> change(new CatalogChange.Undelete(clusterId)))
+                .thenCompose(_ -> {
+                    Keyspace keyspace = context.store().get(clusterId);
+                    // Both waits begin now, so that they share one time limit.
+                    CompletionStage<Void> started = inTurn(done -> awaitStart(clusterId, done));
+                    return confirmed(keyspace == null ? Address.NONE : keyspace.address())
+                            .thenCompose(_ -> started);
+                });
+    }
+
+    /** The catalog knows which voters are still members, but not which have lost their files. */
+    private CompletionStage<Void> requireFiles(long clusterId, CatalogSurvey survey) {
+        Keyspace keyspace = context.store().get(clusterId);
+        if (keyspace == null || keyspace.isExpired()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        Set<Long> lacking =
+                Stream.concat(
+                                Stream.of(context.state().report(clusterId)),
+                                survey.reports().stream())
+                        .filter(CatalogReport::lacksFiles)
+                        .map(CatalogReport::memberId)
+                        .filter(keyspace.assignments()::containsKey)
+                        .filter(member -> !keyspace.origin().learners().contains(member))
+                        .collect(Collectors.toSet());
+        LongPredicate mayRun =
+                member ->
+                        context.main().members().members().containsKey(member)
+                                && !context.store().isLeaving(member)
+                                && !lacking.contains(member);
+        UndeleteVoters voters = UndeleteVoters.of(keyspace, mayRun);
+        if (lacking.isEmpty() || voters.hasMajority()) {
+            return requireResponses(keyspace, survey, mayRun);
+        }
+        return CompletableFuture.failedStage(
+                RefusedException.unmapped(
+                        """
+                        only %s of the %s voters of keyspace "%s" are still in the cluster and have its files; \
+                        create a new one from a backup or from such files, with plinth ctl keyspace create --from SOURCE\
+                        """
+                                .formatted(voters.able(), voters.all(), keyspace.name())));
+    }
+
+    /** A silent voter may have lost its files, so the majority must not depend on it. */
+    private CompletionStage<Void> requireResponses(
+            Keyspace keyspace, CatalogSurvey survey, LongPredicate mayRun) {
+        LongPredicate responds =
+                member ->
+                        member == context.memberId()
+                                || survey.reports().stream()
+                                        .anyMatch(report -> report.memberId() == member);
+        int mayHaveFiles = UndeleteVoters.of(keyspace, mayRun).able();
+        UndeleteVoters confirmed = UndeleteVoters.of(keyspace, mayRun.and(responds));
+        if (confirmed.able() == mayHaveFiles || confirmed.hasMajority()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return CompletableFuture.failedStage(
+                RefusedException.unmapped(
+                        """
+                        nothing was changed: most voters of keyspace "%s" must confirm that they have its files, \
+                        but %s; try again when they run\
+                        """
+                                .formatted(
+                                        keyspace.name(),
+                                        String.join(", and ", survey.silences()))));
+    }
+
+    /** Never fails the call, because the keyspace is back whether or not it serves here. */
+    private void awaitStart(long clusterId, CompletableFuture<Void> done) {
+        Start start = new Start(clusterId, done);
+        starts.add(start);
+        context.tasks()
+                .after(
+                        FenceConfirmations.PATIENCE_NANOS,
+                        () -> {
+                            starts.remove(start);
+                            done.complete(null);
+                        });
+        context.enqueue().accept(clusterId);
+    }
+
+    private boolean isStarting(long clusterId) {
+        Keyspace keyspace = context.store().get(clusterId);
+        return keyspace != null
+                && keyspace.state() != Keyspace.State.DELETED
+                && !context.state().serves(clusterId);
+    }
+
+    private CompletionStage<Void> change(CatalogChange change) {
+        return context.state()
+                .change(change)
+                .exceptionallyCompose(failure -> {
+                    RefusedException refused = RefusedException.of(failure);
+                    return CompletableFuture.failedStage(
+                            refused.error() == EtcdError.UNMAPPED
+                                    ? refused
+                                    : RefusedException.unmapped(
+                                            "the main store has not confirmed the change ("
+                                                    + text(refused)
+                                                    + "); it may still take effect, as the list of keyspaces will show"));
+                });
+    }
+
+    @Override
+    public CompletionStage<Void> repair(long clusterId) {
+        return inTurn(done -> {
+            Keyspace keyspace = context.store().get(clusterId);
+            if (keyspace == null) {
+                done.completeExceptionally(
+                        RefusedException.unmapped(
+                                "no keyspace has the cluster ID " + MemberIds.text(clusterId)));
+            } else if (keyspace.state() == Keyspace.State.CREATING
+                    && keyspace.founderId() == context.memberId()) {
+                done.completeExceptionally(
+                        RefusedException.unmapped(
+                                "this member is still creating the keyspace; wait for that, or delete it"));
+            } else {
+                reconcilers.apply(clusterId).requestRepair(done);
+                context.enqueue().accept(clusterId);
+            }
+        });
+    }
+
+    private synchronized <T> CompletionStage<T> inTurn(Consumer<CompletableFuture<T>> call) {
+        if (isStopped) {
+            return CompletableFuture.failedStage(RefusedException.of(EtcdError.STOPPED));
+        }
+        CompletableFuture<T> done = new CompletableFuture<>();
+        context.tasks().post(() -> call.accept(done));
+        // A caller that could cancel it would hand the files to a reconciler while they are being
+        // made.
+        return done.minimalCompletionStage();
+    }
+
+    /** Whether a call is making files that the catalog does not know yet. */
+    boolean isFounding(long clusterId) {
+        Creation creation = creations.get(clusterId);
+        return creation != null && !creation.isDone() && context.store().get(clusterId) == null;
+    }
+
+    void checkProgress(long clusterId) {
+        for (Start start : starts) {
+            if (start.clusterId() == clusterId && !isStarting(clusterId)) {
+                start.done().complete(null);
+            }
+        }
+        Creation creation = creations.get(clusterId);
+        if (creation != null) {
+            creation.checkProgress();
+            if (creation.isDone()) {
+                creations.remove(clusterId);
+            }
+        }
+    }
+
+    synchronized void refuseCalls() {
+        isStopped = true;
+    }
+
+    void failCalls() {
+        confirmations.failCalls();
+        starts.forEach(start -> start.done().complete(null));
+        creations.values().forEach(each -> each.fail("the member is stopping; " + each.progress()));
+    }
+
+    /** The words that a client would get for a failure. */
+    static String text(Throwable failure) {
+        RefusedException refused = RefusedException.of(failure);
+        return refused.error() == EtcdError.UNMAPPED
+                ? String.valueOf(refused.getMessage())
+                : refused.error().text();
+    }
+}

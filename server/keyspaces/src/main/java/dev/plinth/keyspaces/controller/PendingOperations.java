@@ -1,0 +1,214 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.catalog.CatalogChange;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The slow things that one keyspace's {@link ReplicaReconciler} waits for. When one ends, the
+ * controller looks at the keyspace again. After a failure there is a pause.
+ */
+final class PendingOperations {
+    interface Work {
+        void run() throws Exception;
+    }
+
+    /**
+     * A replica applies its queued entries before it closes, and a tenant can make that slow. After
+     * this time, it goes on without the place that other keyspaces need for their files.
+     */
+    private static final long CLOSE_PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private final long clusterId;
+    private final ControllerContext context;
+    private final Backoff backoff = new Backoff();
+    private boolean isWorking;
+    private boolean isAsking;
+    private boolean isStopping;
+    private @Nullable Long pausedUntilNanos;
+    private @Nullable Long alarmNanos;
+
+    PendingOperations(long clusterId, ControllerContext context) {
+        this.clusterId = clusterId;
+        this.context = context;
+    }
+
+    /** Whether something has the files or the replica in hand. */
+    boolean isWorking() {
+        return isWorking;
+    }
+
+    /** Whether a proposal, a survey or a pause has yet to end. */
+    boolean isWaiting() {
+        if (pausedUntilNanos != null && isOver(pausedUntilNanos)) {
+            pausedUntilNanos = null;
+        }
+        return isAsking || pausedUntilNanos != null;
+    }
+
+    boolean isStopping() {
+        return isStopping;
+    }
+
+    void stop() {
+        isStopping = true;
+    }
+
+    /** Work that has not begun when the controller stops is left out. */
+    <T> void work(Callable<T> work, Consumer<T> done, Consumer<Throwable> failed) {
+        isWorking = true;
+        context.files()
+                .run(
+                        () ->
+                                isStopping
+                                        ? CompletableFuture.<T>failedStage(new Skipped())
+                                        : context.tasks().blocking(work),
+                        result -> worked(() -> done.accept(result)),
+                        failure ->
+                                worked(() -> {
+                                    if (!(failure instanceof Skipped)) {
+                                        failed.accept(failure);
+                                    }
+                                }));
+    }
+
+    /**
+     * @param what completes the sentence "cannot ..."
+     */
+    void work(String what, Work work, Runnable done) {
+        work(asCallable(work), _ -> done.run(), failure -> failed(what, failure));
+    }
+
+    /** Also runs when the controller stops. */
+    void close(Work work) {
+        isWorking = true;
+        context.files().run(() -> beginClosing(work), _ -> {}, _ -> {});
+    }
+
+    /** The result completes when the work gives up its place. */
+    private CompletionStage<Boolean> beginClosing(Work work) {
+        CompletionStage<Boolean> closed = context.tasks().blocking(asCallable(work));
+        context.tasks()
+                .then(
+                        closed,
+                        _ -> worked(() -> {}),
+                        failure -> worked(() -> log().error("cannot close a replica", failure)));
+        CompletableFuture<Boolean> left = new CompletableFuture<>();
+        var _ = closed.whenComplete((_, _) -> left.complete(true));
+        context.tasks().after(CLOSE_PATIENCE_NANOS, () -> left.complete(true));
+        return left;
+    }
+
+    private static Callable<Boolean> asCallable(Work work) {
+        return () -> {
+            work.run();
+            return true;
+        };
+    }
+
+    private void worked(Runnable result) {
+        isWorking = false;
+        result.run();
+        context.enqueue().accept(clusterId);
+    }
+
+    void failed(String what, Throwable failure) {
+        String reason = failure.getMessage();
+        report("cannot " + what + ": " + (reason == null ? failure : reason) + "; trying again");
+        pause();
+    }
+
+    /** The catalog shows the result, so a refusal needs no handling. */
+    void propose(CatalogChange change) {
+        isAsking = true;
+        context.tasks()
+                .then(
+                        context.state().change(change),
+                        _ -> asked(),
+                        _ -> {
+                            pause();
+                            asked();
+                        });
+    }
+
+    void survey(Consumer<CatalogSurvey> done) {
+        isAsking = true;
+        context.surveys()
+                .run(
+                        () -> CatalogSurvey.make(context.main(), context.host().peers(), clusterId),
+                        survey -> {
+                            done.accept(survey);
+                            asked();
+                        },
+                        _ -> {
+                            pause();
+                            asked();
+                        });
+    }
+
+    private void asked() {
+        isAsking = false;
+        context.enqueue().accept(clusterId);
+    }
+
+    void pause() {
+        pausedUntilNanos = now() + backoff.next();
+    }
+
+    void forgetFailures() {
+        backoff.reset();
+        pausedUntilNanos = null;
+    }
+
+    long now() {
+        return context.clock().monotonicNanos();
+    }
+
+    /** Whether a moment has come. If not, the controller looks at the keyspace again by then. */
+    boolean isOver(long nanos) {
+        long left = nanos - now();
+        if (left > 0 && (alarmNanos == null || nanos - alarmNanos < 0)) {
+            alarmNanos = nanos;
+            context.tasks()
+                    .after(
+                            left,
+                            () -> {
+                                if (alarmNanos != null && alarmNanos == nanos) {
+                                    alarmNanos = null;
+                                }
+                                context.enqueue().accept(clusterId);
+                            });
+        }
+        return left <= 0;
+    }
+
+    /** Publishes why the replica does not serve, and logs each new reason. */
+    void report(@Nullable String trouble) {
+        if (trouble != null && !trouble.equals(context.state().trouble(clusterId))) {
+            log().warn("a keyspace does not serve on this member", "reason", trouble);
+        }
+        context.state().setTrouble(clusterId, trouble);
+    }
+
+    Log log() {
+        Keyspace keyspace = context.store().get(clusterId);
+        Log log =
+                keyspace == null ? context.log() : context.log().with("keyspace", keyspace.name());
+        return log.with("cluster-id", MemberIds.text(clusterId));
+    }
+
+    private static final class Skipped extends Exception {
+        private static final long serialVersionUID = 1L;
+
+        Skipped() {
+            super(null, null, false, false);
+        }
+    }
+}

@@ -1,0 +1,221 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Gives a member new, empty files with a new replica ID, once the other replicas have proved that
+ * they can fill them. The old replica is closed before they are asked. So of two members that do
+ * this at the same time, at least one does not count the other.
+ */
+final class Repair {
+    /** Long enough for the others to elect a leader in place of the closed replica. */
+    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(15);
+
+    enum Cause {
+        DAMAGED,
+        LOST,
+        REMOVED,
+        /** An operator wants to replace files that may be sound. */
+        ASKED
+    }
+
+    private record Defect(Cause cause, String reason) {}
+
+    private record Request(CompletableFuture<Void> done, long deadlineNanos) {}
+
+    private final long clusterId;
+    private final ControllerContext context;
+    private final PendingOperations operations;
+
+    /** Makes the reconciler look at the files anew. */
+    private final Runnable onFiles;
+
+    private @Nullable Defect defect;
+    private @Nullable Request request;
+    private @Nullable CatalogSurvey survey;
+
+    Repair(
+            long clusterId,
+            ControllerContext context,
+            PendingOperations operations,
+            Runnable onFiles) {
+        this.clusterId = clusterId;
+        this.context = context;
+        this.operations = operations;
+        this.onFiles = onFiles;
+    }
+
+    boolean isNeeded() {
+        return defect != null;
+    }
+
+    boolean isRequested() {
+        return request != null;
+    }
+
+    void need(Cause cause, String reason) {
+        defect = new Defect(cause, reason);
+        survey = null;
+        if (cause != Cause.ASKED && context.state().trouble(clusterId) == null) {
+            operations.report(reason);
+        }
+    }
+
+    /** The future completes when the new files exist. */
+    void request(CompletableFuture<Void> done) {
+        if (request != null) {
+            done.completeExceptionally(
+                    RefusedException.unmapped("a repair of this replica is under way"));
+            return;
+        }
+        request = new Request(done, operations.now() + PATIENCE_NANOS);
+        survey = null;
+        operations.forgetFailures();
+    }
+
+    void refuse(String reason) {
+        if (request != null) {
+            request.done()
+                    .completeExceptionally(
+                            RefusedException.unmapped("the replica was not replaced: " + reason));
+            request = null;
+        }
+        if (defect != null && defect.cause() == Cause.ASKED) {
+            defect = null;
+        }
+    }
+
+    void cancel(String reason) {
+        refuse(reason);
+        defect = null;
+        survey = null;
+    }
+
+    /** Whether a running replica may close for a request, without costing the group its quorum. */
+    boolean mayClose(GroupView group) {
+        CatalogSurvey made = takeSurvey();
+        if (made == null) {
+            return false;
+        }
+        if (!made.hasMajorityOf(group.voters())) {
+            refuse(made.obstacle());
+            return false;
+        }
+        need(Cause.ASKED, "an operator has asked for its repair");
+        return true;
+    }
+
+    /** Starts a survey if there is none. Each is used once, in the turn in which it arrives. */
+    private @Nullable CatalogSurvey takeSurvey() {
+        CatalogSurvey made = survey;
+        survey = null;
+        if (made == null) {
+            operations.survey(fresh -> survey = fresh);
+        }
+        return made;
+    }
+
+    /**
+     * Ends a turn of the reconciler. A survey that it has not used would be outdated by the next.
+     */
+    void dropSurvey() {
+        survey = null;
+    }
+
+    /**
+     * @param storedId what the files say, if they can be read
+     */
+    void step(Keyspace keyspace, OptionalLong storedId) {
+        Defect found = defect;
+        CatalogSurvey made = found == null ? null : takeSurvey();
+        if (found == null || made == null) {
+            return;
+        }
+        Long assignment = keyspace.assignments().get(context.memberId());
+        GroupView leader = made.leader();
+        if (leader == null) {
+            operations.report(found.reason() + "; it cannot be replaced now: " + made.obstacle());
+            if (found.cause() == Cause.ASKED) {
+                // The old replica stays closed meanwhile, so the pauses must not grow.
+                operations.forgetFailures();
+            }
+            if (request != null
+                    && (found.cause() != Cause.ASKED
+                            || operations.isOver(request.deadlineNanos()))) {
+                refuse(made.obstacle());
+            }
+            retry(found);
+        } else if (context.host().repairsItself()
+                || request != null
+                || found.cause() == Cause.REMOVED
+                || (assignment != null && leader.removed().contains(assignment))) {
+            List<Long> own = new ArrayList<>(assignment == null ? List.of() : List.of(assignment));
+            storedId.ifPresent(own::add);
+            boolean hasFiles = storedId.isPresent() || found.cause() == Cause.DAMAGED;
+            replace(keyspace, made.nextId(context.memberId(), own), found, hasFiles);
+        } else {
+            operations.report(
+                    found.reason()
+                            + "; to fill it anew from the others, run \"plinth ctl keyspace repair "
+                            + keyspace.name()
+                            + "\" against this member");
+            retry(found);
+        }
+    }
+
+    private void retry(Defect found) {
+        operations.pause();
+        // Somebody may put the files back.
+        if (found.cause() == Cause.LOST) {
+            defect = null;
+            onFiles.run();
+        }
+    }
+
+    private void replace(Keyspace keyspace, long replicaId, Defect found, boolean hasFiles) {
+        operations
+                .log()
+                .warn(
+                        "replacing this member's replica",
+                        "reason",
+                        found.reason(),
+                        "new-replica-id",
+                        MemberIds.text(replicaId));
+        Request asked = request;
+        request = null;
+        defect = null;
+        onFiles.run();
+        operations.work(
+                () -> {
+                    // Without files, the copy that was set aside last must stay.
+                    if (hasFiles) {
+                        context.replicas().setAside(clusterId);
+                    }
+                    context.replicas().prepare(keyspace, replicaId);
+                    return true;
+                },
+                _ -> {
+                    operations.report(null);
+                    if (asked != null) {
+                        asked.done().complete(null);
+                    }
+                },
+                failure -> {
+                    operations.failed("make new files", failure);
+                    if (asked != null) {
+                        asked.done()
+                                .completeExceptionally(
+                                        RefusedException.unmapped(
+                                                "cannot make new files: " + failure.getMessage()));
+                    }
+                });
+    }
+}

@@ -1,0 +1,154 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.catalog.CatalogChange;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.state.storage.DamageException;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+
+/** The only code that deletes a keyspace's files. Its replica is closed. */
+final class ReplicaCleanup {
+    /** The wall clock may be set while a keyspace waits for its time. */
+    private static final long WAIT_MILLIS_MAX = TimeUnit.MINUTES.toMillis(10);
+
+    private enum Files {
+        UNSEEN,
+        GONE,
+        REPORTED
+    }
+
+    private final long clusterId;
+    private final ControllerContext context;
+    private final PendingOperations operations;
+    private Files files = Files.UNSEEN;
+    private boolean isInspected;
+
+    /** A time that the clocks of most voters have reached; 0 for none. */
+    private long reachedMillis;
+
+    ReplicaCleanup(long clusterId, ControllerContext context, PendingOperations operations) {
+        this.clusterId = clusterId;
+        this.context = context;
+        this.operations = operations;
+    }
+
+    /** The keyspace is alive, so it may get files again. */
+    void reset() {
+        files = Files.UNSEEN;
+        isInspected = false;
+        context.state().setLacksFiles(clusterId, false);
+    }
+
+    /**
+     * The log decides between an expiry and an undelete, so files go only after the expiry is
+     * applied. A member that has missed the undelete would accept its own proposal, so it first
+     * gives the others time to tell it.
+     */
+    void reconcileDeleted(Keyspace keyspace) {
+        long leftMillis = keyspace.keepUntilMillis() - context.clock().wallMillis();
+        if (leftMillis > 0 && !isInspected) {
+            inspect(keyspace);
+        } else if (leftMillis > 0) {
+            operations.report(null);
+            var _ =
+                    operations.isOver(
+                            operations.now()
+                                    + TimeUnit.MILLISECONDS.toNanos(
+                                            Math.min(leftMillis, WAIT_MILLIS_MAX)));
+        } else if (!context.catalogSync().isSettled()) {
+            var _ = operations.isOver(operations.now() + CatalogSync.SETTLE_NANOS);
+        } else if (!keyspace.isExpired()) {
+            expire(keyspace.keepUntilMillis());
+        } else if (files != Files.GONE) {
+            operations.work(
+                    "delete its files",
+                    this::delete,
+                    () -> {
+                        files = Files.GONE;
+                        context.state().setLacksFiles(clusterId, false);
+                        operations.report(null);
+                    });
+        } else if (holdsRecord(keyspace)
+                && !context.store().catalog().access().needsRecordOf(keyspace)) {
+            // A record stays while one member holds it, and so also on members of release 0.4.0.
+            operations.propose(new CatalogChange.Release(clusterId, context.memberId()));
+        }
+    }
+
+    /** An undelete must know whether this member could run its replica again. */
+    private void inspect(Keyspace keyspace) {
+        isInspected = true;
+        operations.work(
+                () -> couldRun(keyspace),
+                couldRun -> context.state().setLacksFiles(clusterId, !couldRun),
+                failure ->
+                        context.state()
+                                .setLacksFiles(clusterId, failure instanceof DamageException));
+    }
+
+    /**
+     * An earlier replica never runs again, and a later one has no vote before it has the
+     * assignment.
+     */
+    private boolean couldRun(Keyspace keyspace) throws StartException {
+        long assignment =
+                keyspace.assignments().getOrDefault(context.memberId(), context.memberId());
+        if (!context.replicas().storedId(keyspace).equals(OptionalLong.of(assignment))) {
+            return false;
+        }
+        context.replicas().checkFiles(keyspace, assignment);
+        return true;
+    }
+
+    private boolean holdsRecord(Keyspace keyspace) {
+        return keyspace.assignments().containsKey(context.memberId())
+                || keyspace.assignments().keySet().stream()
+                        .noneMatch(context.main().members().members()::containsKey);
+    }
+
+    /** One clock that is far ahead must not cost all members their files. */
+    private void expire(long keepUntilMillis) {
+        if (reachedMillis == keepUntilMillis) {
+            operations.propose(new CatalogChange.Expire(clusterId, keepUntilMillis));
+            return;
+        }
+        operations.survey(survey -> {
+            if (survey.isTimeReached(keepUntilMillis, context.main())) {
+                reachedMillis = keepUntilMillis;
+            } else {
+                operations.pause();
+            }
+        });
+    }
+
+    /** Returns whether there is still something to do or to report. */
+    boolean reconcileUnknown() {
+        if (files == Files.UNSEEN && context.catalogSync().isCurrent()) {
+            operations.work(
+                    this::deleteIfNeverRun,
+                    found -> {
+                        files = found;
+                        operations.report(
+                                found == Files.GONE
+                                        ? null
+                                        : "the cluster does not list the keyspace that has files with this"
+                                                + " cluster ID in DATA-DIR/keyspaces; they are left alone");
+                    },
+                    failure -> operations.failed("clear up after a failed creation", failure));
+        }
+        return files != Files.GONE;
+    }
+
+    private Files deleteIfNeverRun() throws Exception {
+        if (context.host().pendingCreations().all().contains(clusterId)) {
+            delete();
+        }
+        return context.replicas().stored().contains(clusterId) ? Files.REPORTED : Files.GONE;
+    }
+
+    private void delete() throws Exception {
+        context.replicas().delete(clusterId);
+        context.host().pendingCreations().remove(clusterId);
+    }
+}

@@ -1,0 +1,194 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.local.KeyspaceControl;
+import dev.plinth.keyspaces.replica.Replicas;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.observability.Log;
+import dev.plinth.walio.io.Clock;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.random.RandomGenerator;
+
+/**
+ * The agent that looks after this member's replicas, with a {@link ReplicaReconciler} for each. It
+ * has neither sockets nor threads, and a turn never blocks. A turn looks only at keyspaces that
+ * something has happened to, and while nothing does, there is no turn.
+ */
+public final class ReplicaController implements Agent {
+    private static final int SURVEYS_MAX = 32;
+
+    /**
+     * What the controller works with.
+     *
+     * @param workers runs work that blocks, without a limit on how much at a time
+     * @param parallelism how many replicas start, close or get their files at a time
+     * @param repairsItself whether {@code --auto-repair} is on
+     * @param random must not repeat itself in another process
+     */
+    public record Host(
+            Replicas replicas,
+            PendingCreations pendingCreations,
+            CatalogPeers peers,
+            Executor workers,
+            int parallelism,
+            boolean repairsItself,
+            Clock clock,
+            RandomGenerator random,
+            Log log) {}
+
+    private final ControllerContext context;
+    private final FenceConfirmations confirmations;
+    private final UpgradeMonitor upgrades;
+    private final OperatorRequests control;
+    private final Map<Long, ReplicaReconciler> reconcilers = new TreeMap<>();
+    private final Set<Long> due = new LinkedHashSet<>();
+    private final Backoff listings = new Backoff();
+    private final CompletableFuture<Void> stopped = new CompletableFuture<>();
+    private boolean wasCurrent;
+    private boolean isStopping;
+
+    /**
+     * Does nothing before the first turn. {@link ControllerEvents#wakeWith} says how to wake it.
+     */
+    public ReplicaController(ControllerState state, ControllerEvents events, Host host) {
+        TaskQueue tasks = new TaskQueue(host.workers(), host.clock(), events::wake);
+        context =
+                new ControllerContext(
+                        state,
+                        events,
+                        host,
+                        tasks,
+                        tasks.new Limiter(host.parallelism()),
+                        tasks.new Limiter(SURVEYS_MAX),
+                        new StartLimiter(host.parallelism(), tasks, due::add),
+                        new CatalogSync(state, host.peers(), tasks, host.clock(), host.log()),
+                        due::add);
+        confirmations = new FenceConfirmations(context);
+        upgrades = new UpgradeMonitor(context);
+        control = new OperatorRequests(context, confirmations, this::reconciler);
+        state.followStarts(context.starts()::isPending);
+        state.demands().onDemand(id -> tasks.post(() -> enqueueIfKnown(id)));
+        tasks.post(() -> context.starts().awaitPorts(state.portsSettled()));
+        tasks.post(this::enqueueAll);
+        tasks.post(this::listFiles);
+    }
+
+    public KeyspaceControl control() {
+        return control;
+    }
+
+    /** Closes all replicas. The controller needs its turns until that is done. Any thread. */
+    public CompletionStage<Void> stop() {
+        control.refuseCalls();
+        context.tasks()
+                .post(() -> {
+                    isStopping = true;
+                    control.failCalls();
+                    reconcilers.values().forEach(ReplicaReconciler::stop);
+                    due.addAll(reconcilers.keySet());
+                });
+        return stopped;
+    }
+
+    @Override
+    public String name() {
+        return "keyspaces";
+    }
+
+    @Override
+    public long idleNanosMax() {
+        return context.tasks().idleNanos();
+    }
+
+    @Override
+    public int doWork() {
+        int done = context.tasks().run();
+        ControllerEvents.Batch batch = context.events().take();
+        if (!isStopping) {
+            context.catalogSync().turn(batch.kinds());
+            confirmations.turn();
+            upgrades.turn(batch.kinds());
+        }
+        boolean isCurrent = context.catalogSync().isCurrent();
+        if (isCurrent != wasCurrent || !batch.kinds().isEmpty()) {
+            wasCurrent = isCurrent;
+            enqueueAll();
+        }
+        due.addAll(batch.records());
+        due.addAll(batch.replicas());
+        while (!due.isEmpty()) {
+            List<Long> ids = List.copyOf(due);
+            due.clear();
+            ids.forEach(this::step);
+            done += ids.size();
+        }
+        if (batch.size() > 0) {
+            context.state().announce(batch.replicas());
+        }
+        if (isStopping && reconcilers.values().stream().allMatch(ReplicaReconciler::isStopped)) {
+            stopped.complete(null);
+        }
+        return done + batch.size();
+    }
+
+    private void step(long clusterId) {
+        if (!control.isFounding(clusterId) && !reconciler(clusterId).step()) {
+            reconcilers.remove(clusterId);
+            context.state().demands().end(clusterId);
+        }
+        control.checkProgress(clusterId);
+    }
+
+    private ReplicaReconciler reconciler(long clusterId) {
+        ReplicaReconciler reconciler =
+                reconcilers.computeIfAbsent(clusterId, id -> new ReplicaReconciler(id, context));
+        if (isStopping) {
+            reconciler.stop();
+        }
+        return reconciler;
+    }
+
+    private void enqueueIfKnown(long clusterId) {
+        if (reconcilers.containsKey(clusterId)) {
+            due.add(clusterId);
+        }
+    }
+
+    private void enqueueAll() {
+        due.addAll(reconcilers.keySet());
+        context.store().catalog().keyspaces().forEach(each -> due.add(each.clusterId()));
+    }
+
+    /** Finds the files that the catalog may not know. */
+    private void listFiles() {
+        if (isStopping) {
+            return;
+        }
+        CompletionStage<Set<Long>> listed =
+                context.tasks()
+                        .blocking(() -> {
+                            Set<Long> ids = new HashSet<>(context.replicas().stored());
+                            ids.addAll(context.host().pendingCreations().all());
+                            return ids;
+                        });
+        context.tasks()
+                .then(
+                        listed,
+                        due::addAll,
+                        failure -> {
+                            context.log()
+                                    .warn(
+                                            "cannot list the files of keyspaces",
+                                            "error",
+                                            failure.getMessage());
+                            context.tasks().after(listings.next(), this::listFiles);
+                        });
+    }
+}

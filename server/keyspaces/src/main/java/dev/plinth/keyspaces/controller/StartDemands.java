@@ -1,0 +1,52 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.controller.StartLimiter.Demand;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongConsumer;
+
+/**
+ * The keyspaces that clients have asked for before their replica served here. A demand outlasts its
+ * connection, because a client that was sent away comes back. Any thread.
+ */
+final class StartDemands {
+    private final Set<Long> ofClients = ConcurrentHashMap.newKeySet();
+    private final Set<Long> ofPeers = ConcurrentHashMap.newKeySet();
+    private volatile LongConsumer listener = _ -> {};
+
+    /** The listener gets the cluster ID of each new demand, and must not block. */
+    void onDemand(LongConsumer newListener) {
+        listener = newListener;
+    }
+
+    void addClient(long clusterId) {
+        add(ofClients, clusterId);
+    }
+
+    void addPeer(long clusterId) {
+        add(ofPeers, clusterId);
+    }
+
+    private void add(Set<Long> demands, long clusterId) {
+        if (demands.add(clusterId)) {
+            listener.accept(clusterId);
+        }
+    }
+
+    boolean hasClient(long clusterId) {
+        return ofClients.contains(clusterId);
+    }
+
+    Demand of(long clusterId) {
+        if (ofPeers.contains(clusterId)) {
+            return Demand.PEER;
+        }
+        return hasClient(clusterId) ? Demand.CLIENT : Demand.NOBODY;
+    }
+
+    /** The replica serves, or the keyspace is gone. */
+    void end(long clusterId) {
+        ofClients.remove(clusterId);
+        ofPeers.remove(clusterId);
+    }
+}

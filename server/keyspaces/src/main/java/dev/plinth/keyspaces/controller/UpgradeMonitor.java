@@ -1,0 +1,71 @@
+package dev.plinth.keyspaces.controller;
+
+import dev.plinth.keyspaces.catalog.AccessPolicy;
+import dev.plinth.keyspaces.catalog.CatalogChange;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Lets the cluster refuse older members once names are in use, and every member is known to follow
+ * the {@link AccessPolicy}. Doing so earlier would cut off a member that serves clients. Only for
+ * the controller's turns.
+ */
+final class UpgradeMonitor {
+    private final ControllerContext context;
+    private final Backoff backoff = new Backoff();
+    private boolean isAsking;
+    private boolean isPaused;
+    private long pauses;
+
+    UpgradeMonitor(ControllerContext context) {
+        this.context = context;
+    }
+
+    void turn(Set<ControllerEvents.Kind> events) {
+        if (events.contains(ControllerEvents.Kind.MEMBERS)) {
+            // The last older member may just have been upgraded or removed.
+            isPaused = false;
+            backoff.reset();
+        }
+        if (!isDue()) {
+            context.state().setOlderMembers(List.of());
+        } else if (!isAsking && !isPaused) {
+            isAsking = true;
+            context.tasks()
+                    .then(
+                            CatalogSurvey.make(context.main(), context.host().peers(), 0),
+                            this::surveyed,
+                            _ -> pause());
+        }
+    }
+
+    private boolean isDue() {
+        return context.catalogSync().isCurrent() && context.store().awaitsUpgrade();
+    }
+
+    private void surveyed(CatalogSurvey survey) {
+        List<String> older = survey.olderOrSilent(context.main());
+        context.state().setOlderMembers(older);
+        if (!isDue()) {
+            isAsking = false;
+        } else if (older.isEmpty()) {
+            context.tasks()
+                    .then(
+                            context.state().change(CatalogChange.Decide.REFUSAL),
+                            _ -> {
+                                isAsking = false;
+                                backoff.reset();
+                            },
+                            _ -> pause());
+        } else {
+            pause();
+        }
+    }
+
+    private void pause() {
+        isAsking = false;
+        isPaused = true;
+        long pause = ++pauses;
+        context.tasks().after(backoff.next(), () -> isPaused &= pause != pauses);
+    }
+}

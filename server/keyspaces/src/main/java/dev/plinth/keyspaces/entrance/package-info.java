@@ -1,5 +1,0 @@
-/** How a client's connection finds its store, and what it may do there. */
-@NullMarked
-package dev.plinth.keyspaces.entrance;
-
-import org.jspecify.annotations.NullMarked;

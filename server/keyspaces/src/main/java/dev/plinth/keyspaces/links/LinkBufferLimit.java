@@ -1,0 +1,47 @@
+package dev.plinth.keyspaces.links;
+
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * A limit for the data that waits in the links of all keyspaces. Once it is reached, each keyspace
+ * can still have one message waiting, or a few small ones. So those that are stuck do not stop the
+ * others. Any thread.
+ */
+final class LinkBufferLimit {
+    private static final long ALWAYS_BYTES = 64 << 10;
+
+    private final long bytesMax;
+    private final AtomicLong total = new AtomicLong();
+
+    LinkBufferLimit(long bytesMax) {
+        this.bytesMax = bytesMax;
+    }
+
+    long bytes() {
+        return total.get();
+    }
+
+    /** What one keyspace holds. */
+    final class Share {
+        private long held;
+        private boolean isClosed;
+
+        synchronized boolean isFull() {
+            return held >= ALWAYS_BYTES && total.get() >= bytesMax;
+        }
+
+        /** Negative bytes are given back. */
+        synchronized void add(long bytes) {
+            if (!isClosed && bytes != 0) {
+                held += bytes;
+                total.addAndGet(bytes);
+            }
+        }
+
+        /** Gives everything back. */
+        synchronized void close() {
+            add(-held);
+            isClosed = true;
+        }
+    }
+}

@@ -1,0 +1,45 @@
+package dev.plinth.keyspaces.links;
+
+/**
+ * The header of a frame: four big-endian numbers.
+ *
+ * <pre>
+ *  kind (1 byte), sequence (7) | cluster ID (8) | sender's run (4), receiver's run (4) | value (8)
+ * </pre>
+ *
+ * <p>A <em>run</em> names one start of a replica, so that nothing meant for it reaches the next.
+ */
+final class LinkFrame {
+    static final int HEADER_BYTES = 4 * Long.BYTES;
+    static final int SEQUENCE_BITS = 56;
+
+    /** Their positions are their numbers on the wire. */
+    enum Kind {
+        /**
+         * Keeps the connection alive. With a cluster ID, it also asks the receiver to start that
+         * replica first. Release 0.4.0 ignores the ID, but would refuse another kind of frame.
+         */
+        BEAT,
+        /** A replica runs at the sender. The value is its ID. */
+        PRESENT,
+        /** It has stopped. */
+        ABSENT,
+        /** The sender has named all replicas that ran when the connection was opened. */
+        LISTED,
+        /** The value is how much data raft has taken so far. The first confirms both runs. */
+        TAKEN,
+        /** The receiver's replica was removed from its group. */
+        REMOVED,
+        /** The value is the length of a message that follows. */
+        MESSAGE,
+        /** The same for an append or a proposal. These keep their order, also across lanes. */
+        DATA
+    }
+
+    Kind kind = Kind.BEAT;
+    long sequence;
+    long clusterId;
+    int senderRun;
+    int receiverRun;
+    long value;
+}

@@ -1,0 +1,219 @@
+package dev.plinth.keyspaces.links;
+
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps up a {@link LinkSession} with another member, and knows which replicas run there. Both
+ * members dial, because only a refusal shows that a process has ended. If both succeed, the session
+ * of the lower ID stays. Only for the thread of {@link Links}.
+ */
+final class MemberLink {
+    /** One start of a replica at the other member. */
+    record Remote(long replicaId, int run) {}
+
+    private final Links links;
+    private final long memberId;
+    private final Log log;
+
+    /** What the current session has announced, by cluster ID. */
+    private final Map<Long, Remote> confirmed = new HashMap<>();
+
+    /** What earlier sessions have announced, and what may still run. */
+    private final Map<Long, Remote> unconfirmed = new HashMap<>();
+
+    private List<String> urls = List.of();
+    private int urlAt;
+    private @Nullable LinkSession current;
+    private boolean isCurrentDialed;
+    private @Nullable LinkSession dialed;
+    private @Nullable LinkSession accepted;
+
+    /** Ticks since the last session, or since this link was made. */
+    private long downTicks;
+
+    private boolean isClosed;
+
+    MemberLink(Links links, long memberId, Log log) {
+        this.links = links;
+        this.memberId = memberId;
+        this.log = log.with("remote-peer-id", MemberIds.text(memberId));
+    }
+
+    /** Any thread. */
+    long memberId() {
+        return memberId;
+    }
+
+    @Nullable LinkSession session() {
+        return current;
+    }
+
+    /** Whether there is nothing to dial, to serve or to report. */
+    boolean isUnused() {
+        return urls.isEmpty() && current == null && accepted == null && unconfirmed.isEmpty();
+    }
+
+    void setUrls(List<String> newUrls) {
+        if (!newUrls.equals(urls)) {
+            urls = newUrls;
+            urlAt = 0;
+            dial();
+        }
+    }
+
+    private void dial() {
+        if (current == null && dialed == null && accepted == null && !urls.isEmpty() && !isClosed) {
+            LinkSession session = new LinkSession(links, this, links.newSessionId());
+            dialed = session;
+            dial(session.connection(LinkLane.BULK));
+        }
+    }
+
+    private void dial(LinkConnection connection) {
+        if (urls.isEmpty()) {
+            connection.closed("the member has no URL");
+        } else {
+            links.dialer().dial(urls.get(urlAt), connection);
+        }
+    }
+
+    /** Returns null for a second lane whose first one is gone. */
+    @Nullable LinkConnection accept(long sessionId, LinkLane lane) {
+        if (lane == LinkLane.BULK) {
+            LinkSession earlier = accepted;
+            accepted = new LinkSession(links, this, sessionId);
+            if (earlier != null) {
+                earlier.close("the member has dialed again");
+            }
+        }
+        return accepted != null && accepted.id() == sessionId ? accepted.connection(lane) : null;
+    }
+
+    /** One lane follows the other, so a session is complete at both ends before its first frame. */
+    void halfOpened(LinkSession session) {
+        if (session.equals(dialed)) {
+            dial(session.connection(LinkLane.SMALL));
+        }
+    }
+
+    void opened(LinkSession session) {
+        boolean isDialed = session.equals(dialed);
+        boolean isOursPreferred = Long.compareUnsigned(links.localId(), memberId) < 0;
+        LinkSession earlier = current;
+        if (earlier != null && isDialed != isCurrentDialed && isDialed != isOursPreferred) {
+            session.close("both members have dialed");
+            return;
+        }
+        if (earlier != null) {
+            current = null;
+            unconfirmAll();
+            earlier.close("replaced");
+        } else {
+            log.info("established the link for keyspaces");
+        }
+        if (isDialed) {
+            dialed = null;
+        } else {
+            accepted = null;
+        }
+        current = session;
+        isCurrentDialed = isDialed;
+        downTicks = 0;
+        session.begin();
+    }
+
+    void closed(LinkSession session, String reason) {
+        if (session.equals(current)) {
+            current = null;
+            unconfirmAll();
+            if (!isClosed) {
+                log.warn("lost the link for keyspaces", "error", reason);
+            }
+            if (session.hasLastedATick()) {
+                dial();
+            }
+        } else if (session.equals(dialed)) {
+            dialed = null;
+            urlAt = urls.isEmpty() ? 0 : (urlAt + 1) % urls.size();
+            log.debug("failed to open the link for keyspaces", "error", reason);
+        } else if (session.equals(accepted)) {
+            accepted = null;
+        }
+    }
+
+    private void unconfirmAll() {
+        unconfirmed.putAll(confirmed);
+        confirmed.clear();
+    }
+
+    void tick() {
+        for (LinkSession session : Arrays.asList(current, dialed, accepted)) {
+            if (session != null && !session.isClosed()) {
+                session.tick();
+            }
+        }
+        if (current != null) {
+            return;
+        }
+        downTicks++;
+        Links.Ticks limits = links.ticks();
+        if (downTicks >= limits.election()) {
+            endUnconfirmed();
+        }
+        // A member that starts, or gets its first replica, dials this one.
+        if (downTicks <= limits.election() || downTicks % limits.second() == 0) {
+            dial();
+        }
+    }
+
+    @Nullable Remote confirmedRemote(long clusterId) {
+        return confirmed.get(clusterId);
+    }
+
+    void present(long clusterId, Remote remote) {
+        unconfirmed.remove(clusterId, remote);
+        absent(clusterId);
+        confirmed.put(clusterId, remote);
+    }
+
+    void absent(long clusterId) {
+        ended(clusterId, unconfirmed.remove(clusterId));
+        ended(clusterId, confirmed.remove(clusterId));
+    }
+
+    /** The member's address has no replicas. */
+    void foundEmpty() {
+        if (current == null) {
+            endUnconfirmed();
+        }
+    }
+
+    /** Gives up the replicas that no current session has announced. */
+    void endUnconfirmed() {
+        unconfirmed.forEach(this::ended);
+        unconfirmed.clear();
+    }
+
+    private void ended(long clusterId, @Nullable Remote remote) {
+        LinkedReplica replica = links.replica(clusterId);
+        if (remote != null && replica != null) {
+            replica.ended(remote.replicaId());
+        }
+    }
+
+    void close(String reason) {
+        isClosed = true;
+        for (LinkSession session : Arrays.asList(current, dialed, accepted)) {
+            if (session != null) {
+                session.close(reason);
+            }
+        }
+        endUnconfirmed();
+    }
+}

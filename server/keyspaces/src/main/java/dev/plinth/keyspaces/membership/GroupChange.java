@@ -1,0 +1,22 @@
+package dev.plinth.keyspaces.membership;
+
+import java.util.List;
+
+/** What a leader can do to its group. The IDs are those of replicas. */
+sealed interface GroupChange {
+    /**
+     * Appends an entry without effect. Once that is applied, no earlier change is pending, and each
+     * replica that stores it has proved that it works and has caught up.
+     */
+    record Probe() implements GroupChange {}
+
+    record Add(long id, List<String> urls) implements GroupChange {}
+
+    record Promote(long id) implements GroupChange {}
+
+    record Update(long id, List<String> urls) implements GroupChange {}
+
+    record Remove(long id) implements GroupChange {}
+
+    record HandOver(long id) implements GroupChange {}
+}

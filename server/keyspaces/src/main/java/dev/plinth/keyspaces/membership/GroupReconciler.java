@@ -1,0 +1,279 @@
+package dev.plinth.keyspaces.membership;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.server.observability.Log;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Takes the changes that {@link GroupPlanner} want for the groups that this member leads, one at a
+ * time in each. Only a group that is not settled has a task, and costs anything.
+ *
+ * <p>What raft knows about the followers of a resting group may be hours old. So a change follows a
+ * recent entry of this leader, a probe or the change before it, and only counts on the replicas
+ * that have stored that entry. Only the agent's thread calls this, except for {@link #isChanging}.
+ */
+final class GroupReconciler {
+    /** Each change syncs a log on every member. */
+    static final int RUNNING_MAX = 32;
+
+    /** For how long an entry proves that its replicas work. */
+    static final long PROOF_NANOS = SECONDS.toNanos(2);
+
+    private static final long PAUSE_NANOS_MIN = MILLISECONDS.toNanos(4);
+    private static final long PAUSE_NANOS_MAX = SECONDS.toNanos(2);
+    private static final long FAILURE_PAUSE_NANOS_MIN = MILLISECONDS.toNanos(10);
+    private static final int FAILURE_DOUBLINGS_MAX = 10;
+
+    /** A few failures are usual when the leader changes, or a learner is a little behind. */
+    private static final int QUIET_FAILURES = 3;
+
+    /** A pause is this part of the time that a task has waited so far. */
+    private static final int PAUSE_DIVISOR = 8;
+
+    private static final long TIMEOUT_NANOS = SECONDS.toNanos(10);
+    private static final long HAND_OVER_NANOS = SECONDS.toNanos(2);
+
+    /** An entry after {@code index} was applied at that time. */
+    private record Proof(long term, long index, long nanos) {}
+
+    private static final class Task {
+        final long clusterId;
+        long dueAt;
+        long waitingSince;
+        int failures;
+        @Nullable Proof proof;
+        @Nullable CompletableFuture<?> pending;
+
+        Task(long clusterId) {
+            this.clusterId = clusterId;
+        }
+    }
+
+    private static final Comparator<Task> EARLIEST =
+            Comparator.<Task>comparingLong(task -> task.dueAt)
+                    .thenComparingLong(task -> task.clusterId);
+
+    private final MembershipContext context;
+    private final LongFunction<@Nullable Keyspace> keyspaces;
+    private final Mailbox mailbox;
+    private final Log log;
+    private final Map<Long, Task> tasks = new HashMap<>();
+    private final NavigableSet<Task> waiting = new TreeSet<>(EARLIEST);
+
+    /** An operator waits for these, so they do not wait for the others. */
+    private final NavigableSet<Task> creations = new TreeSet<>(EARLIEST);
+
+    /** Their {@code dueAt} is their deadline. */
+    private final Set<Task> running = new LinkedHashSet<>();
+
+    private final Set<Long> changing = ConcurrentHashMap.newKeySet();
+
+    /**
+     * @param keyspaces finds one by its cluster ID
+     */
+    GroupReconciler(
+            MembershipContext context,
+            LongFunction<@Nullable Keyspace> keyspaces,
+            Mailbox mailbox,
+            Log log) {
+        this.context = context;
+        this.keyspaces = keyspaces;
+        this.mailbox = mailbox;
+        this.log = log;
+    }
+
+    /** Something about a group may have changed. */
+    void consider(long clusterId) {
+        if (tasks.containsKey(clusterId) || rules(clusterId, context.group(clusterId)) != null) {
+            Task task = tasks.computeIfAbsent(clusterId, Task::new);
+            task.waitingSince = mailbox.now();
+            if (task.pending == null) {
+                plan(task, 0);
+            }
+        }
+    }
+
+    /** Whether a change is under way. A removal is only durable after that. Any thread. */
+    boolean isChanging(long clusterId) {
+        return changing.contains(clusterId);
+    }
+
+    int turn() {
+        long now = mailbox.now();
+        for (Task task : List.copyOf(running)) {
+            if (task.pending != null && now >= task.dueAt) {
+                task.pending.completeExceptionally(new TimeoutException("timed out"));
+            }
+        }
+        int done = 0;
+        for (; !creations.isEmpty() && creations.first().dueAt <= now; done++) {
+            begin(creations.removeFirst());
+        }
+        for (; hasRoom() && !waiting.isEmpty() && waiting.first().dueAt <= now; done++) {
+            begin(waiting.removeFirst());
+        }
+        return done;
+    }
+
+    long dueAt() {
+        long due = creations.isEmpty() ? Mailbox.NEVER : creations.first().dueAt;
+        if (hasRoom() && !waiting.isEmpty()) {
+            due = Math.min(due, waiting.first().dueAt);
+        }
+        for (Task task : running) {
+            due = Math.min(due, task.dueAt);
+        }
+        return due;
+    }
+
+    private boolean hasRoom() {
+        return running.size() < RUNNING_MAX;
+    }
+
+    /** Null if there is nothing to do for this member. */
+    private @Nullable GroupPlanner rules(long clusterId, @Nullable RaftGroup group) {
+        Keyspace keyspace = keyspaces.apply(clusterId);
+        if (keyspace == null || group == null || !group.isLeader()) {
+            return null;
+        }
+        GroupPlanner rules =
+                new GroupPlanner(
+                        keyspace.assignments(),
+                        context.catalog().leaving(),
+                        context.members(),
+                        group.view(),
+                        group.id());
+        return rules.isSettled() ? null : rules;
+    }
+
+    private void begin(Task task) {
+        RaftGroup group = context.group(task.clusterId);
+        GroupPlanner rules = rules(task.clusterId, group);
+        if (group == null || rules == null) {
+            tasks.remove(task.clusterId);
+        } else if (rules.next(context::reaches, _ -> false, 0) == null) {
+            // It waits for a member that is down, and may rest meanwhile.
+            pause(task);
+        } else {
+            long askedAt = mailbox.now();
+            run(task, group.inspect(), TIMEOUT_NANOS, it -> decide(task, group, it, askedAt));
+        }
+    }
+
+    private void decide(Task task, RaftGroup group, RaftGroup.Progress progress, long askedAt) {
+        GroupPlanner rules = rules(task.clusterId, group);
+        long now = mailbox.now();
+        if (rules == null || progress.stored().isEmpty() || now - askedAt > PROOF_NANOS) {
+            pause(task);
+            return;
+        }
+        Proof proof = task.proof;
+        if (proof == null || proof.term() != progress.term()) {
+            take(task, group, new GroupChange.Probe(), progress);
+            return;
+        }
+        GroupChange change =
+                rules.next(
+                        id ->
+                                context.reaches(id)
+                                        && progress.stored().getOrDefault(id, 0L) > proof.index(),
+                        id -> context.isCold(context.memberOf(id)),
+                        task.clusterId + task.failures);
+        // Raft ignores a change until it has been told that the last one is applied.
+        if (change == null || progress.appliedIndex() <= proof.index()) {
+            pause(task);
+        } else {
+            boolean isRecent = now - proof.nanos() <= PROOF_NANOS;
+            take(task, group, isRecent ? change : new GroupChange.Probe(), progress);
+        }
+    }
+
+    private void take(Task task, RaftGroup group, GroupChange change, RaftGroup.Progress before) {
+        long index = before.stored().values().stream().mapToLong(it -> it).max().orElse(0);
+        boolean isHandOver = change instanceof GroupChange.HandOver;
+        boolean isProbe = change instanceof GroupChange.Probe;
+        if (!isProbe) {
+            changing.add(task.clusterId);
+        }
+        task.proof = null;
+        CompletableFuture<?> done = group.take(change);
+        CompletableFuture<Long> doneAt = done.thenApply(_ -> mailbox.now());
+        var _ = doneAt.whenComplete((_, _) -> done.cancel(false));
+        run(
+                task,
+                doneAt,
+                isHandOver ? HAND_OVER_NANOS : TIMEOUT_NANOS,
+                nanos -> {
+                    task.proof = isHandOver ? null : new Proof(before.term(), index, nanos);
+                    task.failures = isProbe ? task.failures : 0;
+                    task.waitingSince = nanos;
+                    plan(task, 0);
+                });
+    }
+
+    private <T> void run(Task task, CompletableFuture<T> step, long nanosMax, Consumer<T> next) {
+        task.pending = step;
+        task.dueAt = mailbox.now() + nanosMax;
+        running.add(task);
+        mailbox.then(
+                step,
+                result -> {
+                    ended(task);
+                    next.accept(result);
+                },
+                reason -> {
+                    ended(task);
+                    failed(task, String.valueOf(reason.getMessage()));
+                });
+    }
+
+    private void ended(Task task) {
+        task.pending = null;
+        running.remove(task);
+        changing.remove(task.clusterId);
+    }
+
+    private void failed(Task task, String reason) {
+        Keyspace keyspace = keyspaces.apply(task.clusterId);
+        if (keyspace != null && task.failures == QUIET_FAILURES) {
+            log.warn(
+                    "a keyspace cannot follow the cluster's members yet",
+                    "keyspace",
+                    keyspace.name(),
+                    "error",
+                    reason);
+        }
+        plan(task, FAILURE_PAUSE_NANOS_MIN << Math.min(task.failures++, FAILURE_DOUBLINGS_MAX));
+    }
+
+    /** No event tells that a replica has caught up. */
+    private void pause(Task task) {
+        long waited = mailbox.now() - task.waitingSince;
+        plan(task, Math.clamp(waited / PAUSE_DIVISOR, PAUSE_NANOS_MIN, PAUSE_NANOS_MAX));
+    }
+
+    private void plan(Task task, long delayNanos) {
+        waiting.remove(task);
+        creations.remove(task);
+        task.dueAt = mailbox.now() + delayNanos;
+        Keyspace keyspace = keyspaces.apply(task.clusterId);
+        boolean isCreation = keyspace != null && keyspace.state() == Keyspace.State.CREATING;
+        (isCreation ? creations : waiting).add(task);
+    }
+}

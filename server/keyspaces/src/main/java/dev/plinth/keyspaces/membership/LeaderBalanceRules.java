@@ -1,0 +1,117 @@
+package dev.plinth.keyspaces.membership;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BiPredicate;
+
+/**
+ * Decides which of its groups a member hands over, so that all lead equally many. It evens out the
+ * busiest groups first, and fills up with the others. All members work out the same shares, so they
+ * can act at the same time, and no group moves twice.
+ *
+ * @param sharers the members that should lead. If this one is not among them, it gives all away
+ * @param mayMove whether a group, by its cluster ID, may go to a member
+ */
+record LeaderBalanceRules(
+        long selfId, Set<Long> sharers, List<Load> groups, BiPredicate<Long, Long> mayMove) {
+    static final int LEVEL_MAX = 2;
+
+    /** The entries per second at which the levels above 0 begin. */
+    private static final long[] RATES = {10, 500};
+
+    /**
+     * One group.
+     *
+     * @param memberId where its leader is
+     * @param level how busy it is
+     */
+    record Load(long clusterId, long memberId, int level) {}
+
+    record Move(long clusterId, long memberId) {}
+
+    /** A group keeps its level down to half the rate that has raised it. */
+    static int level(double entriesPerSecond, int before) {
+        int level = 0;
+        while (level < LEVEL_MAX
+                && entriesPerSecond * (level < before ? 2 : 1) >= (double) RATES[level]) {
+            level++;
+        }
+        return level;
+    }
+
+    List<Move> moves() {
+        List<Move> moves = new ArrayList<>();
+        if (sharers.isEmpty()) {
+            return moves;
+        }
+        Map<Long, Integer> counts = new HashMap<>();
+        sharers.forEach(id -> counts.put(id, 0));
+        counts.put(selfId, 0);
+        for (int level = LEVEL_MAX; level >= 0; level--) {
+            List<Long> own = new ArrayList<>();
+            for (Load group : groups) {
+                if (group.level() == level) {
+                    counts.computeIfPresent(group.memberId(), (_, count) -> count + 1);
+                    if (group.memberId() == selfId) {
+                        own.add(group.clusterId());
+                    }
+                }
+            }
+            give(own, counts, moves);
+        }
+        return moves;
+    }
+
+    private void give(List<Long> own, Map<Long, Integer> counts, List<Move> moves) {
+        Map<Long, Integer> room = room(counts);
+        boolean isSharer = sharers.contains(selfId);
+        int surplus = isSharer ? -room.getOrDefault(selfId, 0) : own.size();
+        for (int i = 0; i < own.size() && surplus > 0; i++) {
+            long clusterId = own.get(i);
+            var target =
+                    room.entrySet().stream()
+                            .filter(member -> member.getValue() > 0 || !isSharer)
+                            .filter(member -> mayMove.test(clusterId, member.getKey()))
+                            .max(Map.Entry.comparingByValue())
+                            .map(Map.Entry::getKey);
+            if (target.isPresent()) {
+                moves.add(new Move(clusterId, target.get()));
+                room.merge(target.get(), -1, Integer::sum);
+                counts.merge(target.get(), 1, Integer::sum);
+                counts.merge(selfId, -1, Integer::sum);
+                surplus--;
+            }
+        }
+    }
+
+    /** How far each member is below its share, once those before this one have given theirs. */
+    private Map<Long, Integer> room(Map<Long, Integer> counts) {
+        int total = counts.values().stream().mapToInt(it -> it).sum();
+        // The remainder stays with those that have the most.
+        List<Long> order =
+                sharers.stream()
+                        .sorted(
+                                Comparator.<Long>comparingInt(id -> -counts.getOrDefault(id, 0))
+                                        .thenComparingLong(id -> id))
+                        .toList();
+        Map<Long, Integer> room = new LinkedHashMap<>();
+        int given = 0;
+        for (int i = 0; i < order.size(); i++) {
+            int share = total / order.size() + (i < total % order.size() ? 1 : 0);
+            int free = share - counts.getOrDefault(order.get(i), 0);
+            room.put(order.get(i), free);
+            given += i < order.indexOf(selfId) ? Math.max(0, -free) : 0;
+        }
+        for (; given > 0; given--) {
+            room.entrySet().stream()
+                    .max(Map.Entry.comparingByValue())
+                    .ifPresent(member -> member.setValue(member.getValue() - 1));
+        }
+        return room;
+    }
+}

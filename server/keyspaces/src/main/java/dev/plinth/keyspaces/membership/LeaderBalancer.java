@@ -1,0 +1,234 @@
+package dev.plinth.keyspaces.membership;
+
+import static java.util.concurrent.TimeUnit.MINUTES;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import dev.plinth.server.observability.Log;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Hands over groups while this member leads more than its share. Each member has a replica of every
+ * keyspace, so it knows all leaders and how busy they are. It only asks the others when it wants to
+ * give them something.
+ *
+ * <p>A leadership that came from a member that has run ever since was moved on purpose, by an
+ * operator or by this class, or else the network is bad. In each case it stays for a good while.
+ * Only the agent's thread calls this.
+ */
+final class LeaderBalancer {
+    static final long HOLD_NANOS = MINUTES.toNanos(30);
+
+    /** A member that has just started is slow, and may be about to fail again. */
+    static final long SETTLING_NANOS = SECONDS.toNanos(30);
+
+    /** How long the shares wait for a voter, so that its restart moves nothing among the others. */
+    private static final long ABSENCE_NANOS = MINUTES.toNanos(2);
+
+    private static final long ROUND_NANOS = SECONDS.toNanos(10);
+
+    /** After a round that could not move what it wanted. */
+    private static final long BACKOFF_NANOS = MINUTES.toNanos(1);
+
+    /** How long transfers may take, and the pause before the next ones. */
+    private static final long TRANSFER_NANOS = SECONDS.toNanos(2);
+
+    private static final int MOVES_MAX = 32;
+
+    private static final class Seen {
+        long leaderId;
+        long formerLeaderId;
+        long ledSince;
+        long index;
+        long sampledAt = -1;
+        int level;
+    }
+
+    private final MembershipContext context;
+    private final MembershipSurveyor surveyor;
+    private final Mailbox mailbox;
+    private final Log log;
+    private final Map<Long, Seen> seen = new TreeMap<>();
+    private final List<CompletableFuture<?>> transfers = new ArrayList<>();
+    private long roundAt = ROUND_NANOS;
+    private long askAt;
+    private long incompleteSince = Mailbox.NEVER;
+
+    LeaderBalancer(
+            MembershipContext context, MembershipSurveyor surveyor, Mailbox mailbox, Log log) {
+        this.context = context;
+        this.surveyor = surveyor;
+        this.mailbox = mailbox;
+        this.log = log;
+    }
+
+    /** A group's leader may have changed. */
+    void consider(long clusterId) {
+        RaftGroup group = context.group(clusterId);
+        if (group == null) {
+            seen.remove(clusterId);
+            return;
+        }
+        Seen known = seen.computeIfAbsent(clusterId, _ -> new Seen());
+        long leaderId = group.leaderId();
+        if (leaderId != 0 && leaderId != known.leaderId) {
+            known.formerLeaderId = known.leaderId;
+            known.leaderId = leaderId;
+            known.ledSince = mailbox.now();
+        }
+    }
+
+    long dueAt() {
+        return seen.isEmpty() ? Mailbox.NEVER : roundAt;
+    }
+
+    void turn() {
+        long now = mailbox.now();
+        if (now < dueAt()) {
+            return;
+        }
+        roundAt = now + ROUND_NANOS;
+        for (CompletableFuture<?> transfer : transfers) {
+            // A group takes no writes while it waits for its successor.
+            if (transfer.cancel(false) || transfer.isCompletedExceptionally()) {
+                askAt = now + BACKOFF_NANOS;
+            }
+        }
+        transfers.clear();
+        List<LeaderBalanceRules.Load> loads = loads();
+        boolean isChanging = !context.isDamaged() && !context.catalog().leaving().isEmpty();
+        if (now < askAt || surveyor.isStopping() || isChanging) {
+            return;
+        }
+        Set<Long> connected =
+                voters(id ->
+                        id == context.memberId() ? !context.isDamaged() : context.isConnected(id));
+        boolean isEven =
+                new LeaderBalanceRules(context.memberId(), connected, loads, (_, _) -> true)
+                        .moves()
+                        .isEmpty();
+        if (isEven) {
+            incompleteSince = Mailbox.NEVER;
+        } else if (!isIncomplete(connected) || !waitsForVoter()) {
+            roundAt = Mailbox.NEVER;
+            mailbox.then(
+                    surveyor.survey(MembershipSurveyor.TIMEOUT_NANOS),
+                    this::move,
+                    _ -> roundAt = mailbox.now() + ROUND_NANOS);
+        }
+    }
+
+    private List<LeaderBalanceRules.Load> loads() {
+        long now = mailbox.now();
+        List<LeaderBalanceRules.Load> loads = new ArrayList<>();
+        seen.forEach((clusterId, known) -> {
+            RaftGroup group = context.group(clusterId);
+            if (group == null) {
+                return;
+            }
+            if (known.sampledAt < 0 || now - known.sampledAt >= ROUND_NANOS) {
+                long index = group.appliedIndex();
+                if (known.sampledAt >= 0) {
+                    double rate = (index - known.index) * 1e9 / (now - known.sampledAt);
+                    known.level = LeaderBalanceRules.level(rate, known.level);
+                }
+                known.index = index;
+                known.sampledAt = now;
+            }
+            loads.add(
+                    new LeaderBalanceRules.Load(
+                            clusterId, context.memberOf(group.leaderId()), known.level));
+        });
+        return loads;
+    }
+
+    private Set<Long> voters(Predicate<Long> counts) {
+        Set<Long> voters = new HashSet<>(context.members().confState().voters());
+        voters.removeIf(counts.negate());
+        return voters;
+    }
+
+    private boolean isIncomplete(Set<Long> sharers) {
+        return sharers.size() < context.members().confState().voters().size();
+    }
+
+    /** A damaged member waits for nobody, since its groups cannot follow the catalog. */
+    private boolean waitsForVoter() {
+        incompleteSince = Math.min(incompleteSince, mailbox.now());
+        return !context.isDamaged() && mailbox.now() - incompleteSince < ABSENCE_NANOS;
+    }
+
+    private void move(MembershipSurvey survey) {
+        long now = mailbox.now();
+        roundAt = now + ROUND_NANOS;
+        Set<Long> fit = voters(id -> isFit(survey.reports().get(id)));
+        // A damaged member cannot wait until the others are warm.
+        if (!context.isDamaged() || !fit.stream().allMatch(context::isCold)) {
+            fit.removeIf(id -> id != context.memberId() && context.isCold(id));
+        }
+        if (!isIncomplete(fit)) {
+            incompleteSince = Mailbox.NEVER;
+        } else if (waitsForVoter()) {
+            return;
+        }
+        List<LeaderBalanceRules.Move> moves =
+                new LeaderBalanceRules(
+                                context.memberId(),
+                                fit,
+                                loads(),
+                                (clusterId, to) -> successor(survey, clusterId, to) != 0)
+                        .moves();
+        for (LeaderBalanceRules.Move move : moves.subList(0, Math.min(moves.size(), MOVES_MAX))) {
+            RaftGroup group = context.group(move.clusterId());
+            long successor = successor(survey, move.clusterId(), move.memberId());
+            if (group != null && group.isLeader()) {
+                transfers.add(group.take(new GroupChange.HandOver(successor)));
+            }
+        }
+        if (transfers.isEmpty()) {
+            askAt = now + BACKOFF_NANOS;
+        } else {
+            log.info("spreading the leaders of keyspaces", "transfers", transfers.size());
+            roundAt = now + TRANSFER_NANOS;
+        }
+    }
+
+    private boolean isFit(@Nullable MembershipReport report) {
+        return report != null
+                && !report.isStopping()
+                && !report.isDamaged()
+                && (report.upNanos() >= SETTLING_NANOS || report.memberId() == context.memberId());
+    }
+
+    /** The replica on a member that may take a group over now; 0 if there is none. */
+    private long successor(MembershipSurvey survey, long clusterId, long memberId) {
+        MembershipSurvey.Leader leader = survey.leader(clusterId);
+        MembershipReport report = survey.reports().get(memberId);
+        MembershipReport.Running replica = report == null ? null : report.replicas().get(clusterId);
+        return leader != null
+                        && replica != null
+                        && !leader.view().isChanging()
+                        && leader.view().voters().contains(replica.id())
+                        && survey.works(leader, replica.id())
+                        && (context.isDamaged() || !isHeld(survey, clusterId))
+                ? replica.id()
+                : 0;
+    }
+
+    private boolean isHeld(MembershipSurvey survey, long clusterId) {
+        Seen known = seen.get(clusterId);
+        if (known == null || known.formerLeaderId == 0) {
+            return false;
+        }
+        long ledNanos = mailbox.now() - known.ledSince;
+        MembershipReport former = survey.reportOf(known.formerLeaderId);
+        return ledNanos < HOLD_NANOS && former != null && former.upNanos() > ledNanos;
+    }
+}

@@ -1,0 +1,103 @@
+package dev.plinth.keyspaces.membership;
+
+import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.raft.ProgressStatus;
+import dev.plinth.raft.ReplicationState;
+import dev.plinth.server.replication.consensus.ConsensusMember;
+import dev.plinth.server.replication.maintenance.InternalProposer;
+import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.Membership;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The group of a running replica.
+ *
+ * @param calls must not do the checks of {@code --strict-reconfig-check}, which take five seconds
+ */
+record LocalRaftGroup(ConsensusMember member, Membership membership, ClusterCalls calls)
+        implements RaftGroup {
+    /** The followers of a busy group always lack the entries that are on their way. */
+    private static final long LAG_MAX = 1000;
+
+    @Override
+    public long id() {
+        return member.memberId();
+    }
+
+    @Override
+    public long leaderId() {
+        return member.leaderId();
+    }
+
+    @Override
+    public long term() {
+        return member.raftTerm();
+    }
+
+    @Override
+    public long appliedIndex() {
+        return member.appliedIndex();
+    }
+
+    @Override
+    public ClusterView view() {
+        return membership.view();
+    }
+
+    @Override
+    public Set<Long> caughtUp() {
+        Map<Long, ProgressStatus> all = member.progress();
+        ProgressStatus own = all.get(id());
+        Set<Long> ids = new HashSet<>(Set.of(id()));
+        if (own != null) {
+            all.forEach((id, progress) -> {
+                long lagMax = progress.state() == ReplicationState.REPLICATE ? LAG_MAX : 0;
+                if (progress.match() > 0 && own.match() - progress.match() <= lagMax) {
+                    ids.add(id);
+                }
+            });
+        }
+        return ids;
+    }
+
+    @Override
+    public CompletableFuture<Progress> inspect() {
+        CompletableFuture<Progress> result = new CompletableFuture<>();
+        member.inspect(status -> {
+            Map<Long, Long> stored = new HashMap<>();
+            // A change would wait for the end of the transfer, and then go to the next leader.
+            if (status.leadTransferee() == 0) {
+                status.progress().forEach((id, progress) -> stored.put(id, progress.match()));
+            }
+            result.complete(new Progress(status.hardState().term(), status.applied(), stored));
+        });
+        return result;
+    }
+
+    @Override
+    public CompletableFuture<?> take(GroupChange change) {
+        CompletionStage<?> done =
+                switch (change) {
+                    // Listing the alarms needs no permission, and works during any of them.
+                    case GroupChange.Probe() ->
+                            new InternalProposer(member)
+                                    .executed(
+                                            InternalRaftRequest.ALARM_FIELD_NUMBER,
+                                            AlarmRequest.getDefaultInstance());
+                    case GroupChange.Add(long id, List<String> urls) -> calls.addLearner(id, urls);
+                    case GroupChange.Promote(long id) -> calls.promoteAsLeader(id);
+                    case GroupChange.Update(long id, List<String> urls) -> calls.update(id, urls);
+                    case GroupChange.Remove(long id) -> calls.remove(id);
+                    case GroupChange.HandOver(long id) -> calls.transferLeadership(id);
+                };
+        return done.toCompletableFuture();
+    }
+}

@@ -1,0 +1,62 @@
+package dev.plinth.keyspaces.membership;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
+
+/** All that this package sees of its member, and does with it. Any thread; nothing blocks. */
+interface MembershipContext {
+    long memberId();
+
+    Catalog catalog();
+
+    /** The members of the cluster. */
+    ClusterView members();
+
+    /** Null unless its replica runs here. */
+    @Nullable RaftGroup group(long clusterId);
+
+    /** Whether its replica does not run here, and is not just starting. */
+    boolean hasTrouble(long clusterId);
+
+    /** Whether another member is connected. */
+    boolean isConnected(long memberId);
+
+    /** Whether a member's process is still warming up. */
+    boolean isCold(long memberId);
+
+    /** Completes with another member's {@link MembershipController#report}, or fails in time. */
+    CompletionStage<String> ask(ClusterMember member, long timeoutNanos);
+
+    boolean leadsMainStore();
+
+    /** Whether the main store no longer applies entries here, so that the catalog falls behind. */
+    boolean isDamaged();
+
+    /** Completes when the catalog and the members here are current. Needs a quorum. */
+    CompletionStage<Void> catchUp();
+
+    CompletionStage<Void> setLeaving(long memberId, boolean isLeaving);
+
+    /** Removes a member as an operator does. */
+    CompletionStage<?> remove(long memberId);
+
+    /** The member that a replica is on; 0 if it is none of those known here. */
+    default long memberOf(long replicaId) {
+        for (long id : members().members().keySet()) {
+            if (ReplicaIds.isOn(replicaId, id)) {
+                return id;
+            }
+        }
+        return 0;
+    }
+
+    /** Whether a replica is here, or on a member that is connected. */
+    default boolean reaches(long replicaId) {
+        long id = memberOf(replicaId);
+        return id == memberId() || (id != 0 && isConnected(id));
+    }
+}

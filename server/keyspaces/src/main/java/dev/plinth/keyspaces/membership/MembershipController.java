@@ -1,0 +1,180 @@
+package dev.plinth.keyspaces.membership;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.replication.member.DependentGroups;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.walio.io.Clock;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One member's part in keeping all keyspaces on the cluster's members. It has neither sockets nor
+ * threads, and never blocks.
+ *
+ * <p>No member commands another. The catalog and the main store's members say what should be, and
+ * each group's leader moves toward that ({@link GroupReconciler}). Changes of the cluster wait for
+ * the groups ({@link MembershipPreconditions}), which they learn about from the members' reports.
+ * {@link LeaderBalancer} evens out the leaders.
+ */
+public final class MembershipController implements Agent {
+    private static final long IDLE_NANOS_MAX = TimeUnit.HOURS.toNanos(1);
+
+    /** The other members. Any thread; nothing blocks. */
+    public interface Peers {
+        boolean isConnected(long memberId);
+
+        /** Whether a member's process is still warming up. */
+        boolean isCold(long memberId);
+
+        /**
+         * Completes with the member's {@link MembershipController#report}. Fails if there is none
+         * in time.
+         */
+        CompletionStage<String> ask(ClusterMember member, long timeoutNanos);
+    }
+
+    private final MembershipContext context;
+    private final Mailbox mailbox;
+    private final GroupReconciler reconciler;
+    private final MembershipSurveyor surveyor;
+    private final MemberRemovals removals;
+    private final LeaderBalancer balancer;
+    private final Set<Long> changedReplicas = ConcurrentHashMap.newKeySet();
+
+    // What the last turn has seen.
+    private Catalog catalog = Catalog.EMPTY;
+    private @Nullable ClusterView cluster;
+    private Map<Long, Keyspace> keyspaces = Map.of();
+
+    MembershipController(MembershipContext context, Clock clock, Log log) {
+        this.context = context;
+        this.mailbox = new Mailbox(clock);
+        this.reconciler = new GroupReconciler(context, this::keyspace, mailbox, log);
+        this.surveyor = new MembershipSurveyor(context, mailbox, reconciler::isChanging);
+        this.removals = new MemberRemovals(context, surveyor, mailbox, log);
+        this.balancer = new LeaderBalancer(context, surveyor, mailbox, log);
+    }
+
+    /**
+     * Creates the agent, which listens to the keyspaces and guards the cluster's changes from now
+     * on.
+     *
+     * @param cluster changes the members of the main store
+     */
+    public static MembershipController attach(
+            LocalKeyspaces keyspaces, OpenedMember main, ClusterCalls cluster, Peers peers) {
+        MembershipController members =
+                new MembershipController(
+                        new LocalMembershipContext(
+                                keyspaces, main.consensus().member(), cluster, peers),
+                        main.around().clock(),
+                        main.around().log());
+        keyspaces.onChange(members.mailbox::wake);
+        keyspaces.onReplicaChange(members::replicaChanged);
+        cluster.guardWith(members.preconditions());
+        return members;
+    }
+
+    /** Sets what asks for the next turn. */
+    public void wakeWith(Runnable waker) {
+        mailbox.wakeWith(waker);
+        waker.run();
+    }
+
+    /** What this member tells the others, as JSON. Any thread. */
+    public String report() {
+        return surveyor.json();
+    }
+
+    /**
+     * Gives up all leaderships, and takes no more. Call this when the member stops, while its
+     * replicas still run. Any thread.
+     *
+     * @return may never complete, if a successor fails
+     */
+    public CompletableFuture<?> handOverAll() {
+        return new StopHandover(context, surveyor).run();
+    }
+
+    DependentGroups preconditions() {
+        return new MembershipPreconditions(context, surveyor, removals);
+    }
+
+    void replicaChanged(long clusterId) {
+        changedReplicas.add(clusterId);
+        mailbox.wake();
+    }
+
+    @Override
+    public String name() {
+        return "keyspace-members";
+    }
+
+    @Override
+    public long idleNanosMax() {
+        long due = Math.min(reconciler.dueAt(), Math.min(removals.dueAt(), balancer.dueAt()));
+        return Math.clamp(due - mailbox.now(), 0, IDLE_NANOS_MAX);
+    }
+
+    @Override
+    public int doWork() {
+        noticeMainStore();
+        int done = 0;
+        for (long clusterId : List.copyOf(changedReplicas)) {
+            changedReplicas.remove(clusterId);
+            consider(clusterId);
+            done++;
+        }
+        done += mailbox.runAll() + reconciler.turn();
+        removals.turn();
+        balancer.turn();
+        return done;
+    }
+
+    /** Only a change of the members concerns all groups. */
+    private void noticeMainStore() {
+        Catalog newCatalog = context.catalog();
+        ClusterView newCluster = context.members();
+        boolean concernsAll =
+                !newCluster.equals(cluster) || !newCatalog.leaving().equals(catalog.leaving());
+        boolean isSame = !concernsAll && newCatalog.equals(catalog);
+        catalog = newCatalog;
+        cluster = newCluster;
+        if (isSame) {
+            return;
+        }
+        Map<Long, Keyspace> before = keyspaces;
+        keyspaces = new LinkedHashMap<>();
+        for (Keyspace keyspace : catalog.keyspaces()) {
+            if (keyspace.state() != Keyspace.State.DELETED) {
+                keyspaces.put(keyspace.clusterId(), keyspace);
+                if (concernsAll || !keyspace.equals(before.get(keyspace.clusterId()))) {
+                    consider(keyspace.clusterId());
+                }
+            }
+        }
+    }
+
+    private void consider(long clusterId) {
+        reconciler.consider(clusterId);
+        balancer.consider(clusterId);
+    }
+
+    private @Nullable Keyspace keyspace(long clusterId) {
+        return keyspaces.get(clusterId);
+    }
+}

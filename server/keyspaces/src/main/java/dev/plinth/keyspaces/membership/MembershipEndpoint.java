@@ -1,0 +1,138 @@
+package dev.plinth.keyspaces.membership;
+
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.replication.peer.endpoints.PeerRoute;
+import dev.plinth.server.replication.peer.http.PeerExchange;
+import dev.plinth.server.replication.peer.http.PeerHttp;
+import dev.plinth.server.replication.peer.http.PeerUrl;
+import dev.plinth.server.replication.peer.http.RequestBody;
+import dev.plinth.server.state.cluster.ClusterMember;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Connects {@link MembershipController} with a server's peer port and a thread, once there are
+ * keyspaces.
+ */
+public final class MembershipEndpoint {
+    private static final int REPORT_BYTES_MAX = 4 << 20;
+
+    /** For the hand-over. Raft gives up a transfer after one election timeout. */
+    private static final int ELECTION_TIMEOUTS = 2;
+
+    private final RunningMember member;
+    private volatile @Nullable MembershipController members;
+
+    private MembershipEndpoint(RunningMember member) {
+        this.member = member;
+    }
+
+    /** Only adds the route. Call this in {@code MemberExtension.attach}. */
+    public static MembershipEndpoint attach(RunningMember member) {
+        MembershipEndpoint port = new MembershipEndpoint(member);
+        member.serve(
+                PeerRoute.REPLICAS, exchange -> RequestBody.ignored(() -> port.respond(exchange)));
+        return port;
+    }
+
+    /**
+     * Call this once, as soon as the catalog is not empty. At a start, that is in attach.
+     *
+     * @param runner runs an agent until after {@link #handOver}, and returns its waker
+     */
+    public void start(LocalKeyspaces keyspaces, Function<Agent, Runnable> runner) {
+        MembershipController started =
+                MembershipController.attach(
+                        keyspaces,
+                        member.opened(),
+                        member.services().cluster().members(),
+                        new HttpPeers(member));
+        members = started;
+        started.wakeWith(runner.apply(started));
+    }
+
+    /**
+     * Hands over all groups, and waits for that. Call this after the steward has let the member
+     * stop, and before the replicas and their links close.
+     */
+    public void handOver() throws InterruptedException {
+        MembershipController started = members;
+        if (started == null) {
+            return;
+        }
+        long millis = member.opened().around().config().raft().electionMillis();
+        try {
+            started.handOverAll().get(ELECTION_TIMEOUTS * millis, TimeUnit.MILLISECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            member.opened()
+                    .around()
+                    .log()
+                    .warn(
+                            "not all keyspaces were handed over; the rest will elect a leader",
+                            "error",
+                            e instanceof TimeoutException ? "timed out" : e.getMessage());
+        }
+    }
+
+    private void respond(PeerExchange exchange) {
+        MembershipController started = members;
+        if (started == null) {
+            exchange.refuse(404, "404 page not found");
+        } else if (!exchange.method().equals("GET")) {
+            exchange.refuseMethod("GET");
+        } else {
+            background(member)
+                    .execute(() -> exchange.respond(200, PeerExchange.JSON, started.report()));
+        }
+    }
+
+    /** A report of a thousand keyspaces would hold up an event loop. */
+    private static Executor background(RunningMember member) {
+        return member.services().threads().background();
+    }
+
+    private record HttpPeers(RunningMember member) implements MembershipController.Peers {
+        @Override
+        public boolean isConnected(long memberId) {
+            return member.transport().connectedSinceNanos(memberId).isPresent();
+        }
+
+        @Override
+        public boolean isCold(long memberId) {
+            return member.transport().isCold(memberId);
+        }
+
+        /** Tries one URL after the other. */
+        @Override
+        public CompletionStage<String> ask(ClusterMember other, long timeoutNanos) {
+            CompletionStage<PeerHttp.Response> response =
+                    CompletableFuture.failedStage(new IOException("no peer URL"));
+            for (String url : other.peerUrls()) {
+                response =
+                        response.exceptionallyCompose(
+                                _ -> get(url, timeoutNanos / other.peerUrls().size()));
+            }
+            return response.thenComposeAsync(
+                    it ->
+                            it.status() == 200
+                                    ? CompletableFuture.completedStage(it.text())
+                                    : CompletableFuture.failedStage(new IOException(it.text())),
+                    background(member));
+        }
+
+        private CompletionStage<PeerHttp.Response> get(String url, long timeoutNanos) {
+            String path = PeerRoute.REPLICAS.route().paths().getFirst();
+            return member.http()
+                    .get(PeerUrl.of(url), path, _ -> {}, timeoutNanos, REPORT_BYTES_MAX);
+        }
+    }
+}

@@ -1,0 +1,90 @@
+package dev.plinth.keyspaces.membership;
+
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.replication.member.DependentGroups;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keyspaces' say in changes of the cluster. The checks need neither a quorum of the main store
+ * nor a turn of the agent, since a member that stops or is damaged may have neither.
+ */
+record MembershipPreconditions(
+        MembershipContext context, MembershipSurveyor surveyor, MemberRemovals removals)
+        implements DependentGroups {
+    /**
+     * Nobody knows what will start under a new ID. An etcd that votes could lead, and would then
+     * replace the catalog with its outdated copy. It would also remove members without asking.
+     */
+    @Override
+    public CompletionStage<Void> checkNewVoter() {
+        return hasKeyspaces()
+                ? CompletableFuture.failedStage(
+                        RefusedException.of(
+                                EtcdError.LEARNER_REQUIRED, EtcdError.LEARNER_REQUIRED.text()))
+                : CompletableFuture.completedStage(null);
+    }
+
+    @Override
+    public CompletionStage<Void> checkPromotion(long id) {
+        return check(MembershipPreconditions::notReady, rules -> rules.againstPromotion(id));
+    }
+
+    private static RefusedException notReady(String objection) {
+        EtcdError error = EtcdError.LEARNER_NOT_READY;
+        return RefusedException.of(error, error.text() + ": " + objection);
+    }
+
+    @Override
+    public CompletionStage<Void> checkAbsence(Set<Long> ids) {
+        return check(RefusedException::unmapped, rules -> rules.againstAbsence(ids));
+    }
+
+    @Override
+    public CompletionStage<Void> checkRemoval(long id, Set<Long> absent) {
+        return check(RefusedException::unmapped, rules -> rules.againstRemoval(id, absent));
+    }
+
+    @Override
+    public CompletionStage<List<ClusterMember>> remove(
+            long id, Supplier<CompletionStage<List<ClusterMember>>> fromCluster) {
+        return hasKeyspaces() ? removals.ask(id, fromCluster) : fromCluster.get();
+    }
+
+    @Override
+    public boolean isLeaving(long id) {
+        return context.catalog().leaving().contains(id);
+    }
+
+    private boolean hasKeyspaces() {
+        return !context.catalog().keyspaces().isEmpty();
+    }
+
+    private CompletionStage<Void> check(
+            Function<String, RefusedException> refusal,
+            Function<PreconditionRules, @Nullable String> rule) {
+        if (!hasKeyspaces()) {
+            return CompletableFuture.completedStage(null);
+        }
+        return surveyor.survey(MembershipSurveyor.TIMEOUT_NANOS)
+                .thenCompose(survey -> {
+                    String objection =
+                            rule.apply(
+                                    new PreconditionRules(
+                                            context.memberId(),
+                                            context.catalog(),
+                                            context.members(),
+                                            survey));
+                    return objection == null
+                            ? CompletableFuture.completedStage(null)
+                            : CompletableFuture.failedStage(refusal.apply(objection));
+                });
+    }
+}

@@ -1,0 +1,52 @@
+package dev.plinth.keyspaces.membership;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a member tells the others about its replicas. The names of the components are those of its
+ * JSON, so they must not change.
+ *
+ * @param upNanos for how long it has run its keyspaces
+ * @param isDamaged as {@link MembershipContext#isDamaged}
+ * @param leaving the marks that it knew before it looked at its replicas
+ * @param replicas those that run, by cluster ID
+ * @param troubled the keyspaces whose replicas do not run, and are not just starting
+ */
+record MembershipReport(
+        long memberId,
+        long upNanos,
+        boolean isStopping,
+        boolean isDamaged,
+        Set<Long> leaving,
+        Map<Long, Running> replicas,
+        Set<Long> troubled) {
+
+    /**
+     * One replica.
+     *
+     * @param led null unless it leads
+     */
+    record Running(long id, long term, long leaderId, @Nullable Led led) {}
+
+    /**
+     * A leader's view of its group.
+     *
+     * @param isChanging as {@link GroupReconciler#isChanging}
+     */
+    record Led(List<Long> voters, List<Long> learners, Set<Long> caughtUp, boolean isChanging) {
+        Led {
+            voters = List.copyOf(voters);
+            learners = List.copyOf(learners);
+            caughtUp = Set.copyOf(caughtUp);
+        }
+    }
+
+    MembershipReport {
+        leaving = Set.copyOf(leaving);
+        replicas = Map.copyOf(replicas);
+        troubled = Set.copyOf(troubled);
+    }
+}

@@ -1,0 +1,118 @@
+package dev.plinth.keyspaces.membership;
+
+import com.google.gson.Gson;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.raft.ConfState;
+import dev.plinth.server.state.cluster.ClusterMember;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.LongPredicate;
+
+/** Makes this member's report, and asks the others for theirs. It wakes no group. Any thread. */
+final class MembershipSurveyor {
+    static final long TIMEOUT_NANOS = 2_000_000_000L;
+
+    /** A member that only creates keyspaces never loads this. */
+    private static final class Json {
+        static final Gson GSON = new Gson();
+
+        private Json() {}
+    }
+
+    private final MembershipContext context;
+    private final Mailbox mailbox;
+    private final LongPredicate isChanging;
+    private volatile boolean isStopping;
+
+    MembershipSurveyor(MembershipContext context, Mailbox mailbox, LongPredicate isChanging) {
+        this.context = context;
+        this.mailbox = mailbox;
+        this.isChanging = isChanging;
+    }
+
+    /** From now on, the others do not count on this member. */
+    void stop() {
+        isStopping = true;
+    }
+
+    boolean isStopping() {
+        return isStopping;
+    }
+
+    String json() {
+        return Json.GSON.toJson(own());
+    }
+
+    /** Sends one request to each connected member. Never fails. */
+    CompletableFuture<MembershipSurvey> survey(long timeoutNanos) {
+        Map<Long, MembershipReport> reports = new ConcurrentSkipListMap<>();
+        List<CompletableFuture<?>> requests = new ArrayList<>();
+        for (ClusterMember member : context.members().list()) {
+            if (member.id() != context.memberId() && context.isConnected(member.id())) {
+                requests.add(
+                        context.ask(member, timeoutNanos)
+                                .thenApply(text -> Json.GSON.fromJson(text, MembershipReport.class))
+                                .thenAccept(report -> {
+                                    // After a repair, another member runs at the same URLs.
+                                    if (report.memberId() == member.id()) {
+                                        reports.put(member.id(), report);
+                                    }
+                                })
+                                .toCompletableFuture());
+            }
+        }
+        return CompletableFuture.allOf(requests.toArray(CompletableFuture<?>[]::new))
+                // The rules count on no member that is silent.
+                .handle((_, _) -> {
+                    reports.put(context.memberId(), own());
+                    return new MembershipSurvey(reports);
+                });
+    }
+
+    private MembershipReport own() {
+        Catalog catalog = context.catalog();
+        Map<Long, MembershipReport.Running> replicas = new HashMap<>();
+        Set<Long> troubled = new HashSet<>();
+        for (Keyspace keyspace : catalog.keyspaces()) {
+            long clusterId = keyspace.clusterId();
+            RaftGroup group = context.group(clusterId);
+            if (group != null) {
+                replicas.put(clusterId, describe(clusterId, group));
+            } else if (context.hasTrouble(clusterId)) {
+                troubled.add(clusterId);
+            }
+        }
+        return new MembershipReport(
+                context.memberId(),
+                mailbox.now(),
+                isStopping,
+                context.isDamaged(),
+                catalog.leaving(),
+                replicas,
+                troubled);
+    }
+
+    private MembershipReport.Running describe(long clusterId, RaftGroup group) {
+        long term = group.term();
+        long leaderId = group.leaderId();
+        if (leaderId != group.id()) {
+            return new MembershipReport.Running(group.id(), term, leaderId, null);
+        }
+        // In this order, a removal that shows in the view has either ended or is reported.
+        ConfState view = group.view().confState();
+        var led =
+                new MembershipReport.Led(
+                        view.voters(),
+                        view.learners(),
+                        group.caughtUp(),
+                        isChanging.test(clusterId));
+        return new MembershipReport.Running(group.id(), term, leaderId, led);
+    }
+}

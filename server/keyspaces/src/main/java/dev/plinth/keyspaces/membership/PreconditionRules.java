@@ -1,0 +1,194 @@
+package dev.plinth.keyspaces.membership;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.LongPredicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the keyspaces say to a change of the cluster. An objection names them; null means consent.
+ *
+ * <p>Only active keyspaces object. One that is being created has nothing to lose. A deleted one
+ * follows the members if it comes back, and deleting is the way out if one is broken for good.
+ */
+record PreconditionRules(
+        long selfId, Catalog catalog, ClusterView cluster, MembershipSurvey survey) {
+    private static final int NAMES_MAX = 10;
+
+    /** Whether all keyspaces keep their majority while these members are down. */
+    @Nullable String againstAbsence(Set<Long> absent) {
+        List<Keyspace> weak = new ArrayList<>();
+        List<Keyspace> leaderless = new ArrayList<>();
+        for (Keyspace keyspace : active()) {
+            MembershipSurvey.Leader leader = survey.leader(keyspace.clusterId());
+            if (leader == null) {
+                if (!isBroken(keyspace)) {
+                    leaderless.add(keyspace);
+                }
+            } else if (!GroupPlanner.isMajority(
+                    leader.view().voters(),
+                    // A leaving replica may be gone in a moment.
+                    id -> works(leader, id, absent) && !isOnAny(id, catalog.leaving()))) {
+                weak.add(keyspace);
+            }
+        }
+        return objection(weak, "too few replicas would work in ", leaderless);
+    }
+
+    /**
+     * Whether all keyspaces can remove a member, and work without it. Even a broken one objects,
+     * since the member may have its last good copy.
+     */
+    @Nullable String againstRemoval(long memberId, Set<Long> absent) {
+        List<Keyspace> weak = new ArrayList<>();
+        List<Keyspace> leaderless = new ArrayList<>();
+        for (Keyspace keyspace : active()) {
+            MembershipSurvey.Leader leader = survey.leader(keyspace.clusterId());
+            if (leader == null) {
+                if (mayVote(memberId, keyspace) && !mayBeDeleted(memberId, keyspace)) {
+                    leaderless.add(keyspace);
+                }
+                continue;
+            }
+            List<Long> voters = leader.view().voters();
+            List<Long> rest = voters.stream().filter(id -> !ReplicaIds.isOn(id, memberId)).toList();
+            LongPredicate works = id -> works(leader, id, absent);
+            if (rest.size() < voters.size()
+                    && !(GroupPlanner.isMajority(voters, works)
+                            && GroupPlanner.isMajority(rest, works))) {
+                weak.add(keyspace);
+            }
+        }
+        return objection(weak, "too few replicas would work in ", leaderless);
+    }
+
+    /** Whether a learner runs the keyspaces, and has caught up in all that can work. */
+    @Nullable String againstPromotion(long memberId) {
+        if (catalog.leaving().contains(memberId)) {
+            return "member " + name(cluster, memberId) + " is being removed";
+        }
+        MembershipReport report = survey.reports().get(memberId);
+        if (report == null) {
+            return "member %s reports no keyspaces; it may be starting, or be an etcd or an older Plinth"
+                    .formatted(name(cluster, memberId));
+        }
+        List<Keyspace> behind = new ArrayList<>();
+        List<Keyspace> leaderless = new ArrayList<>();
+        for (Keyspace keyspace : active()) {
+            MembershipSurvey.Leader leader = survey.leader(keyspace.clusterId());
+            MembershipReport.Running replica = report.replicas().get(keyspace.clusterId());
+            if (leader == null) {
+                if (!isBroken(keyspace)) {
+                    leaderless.add(keyspace);
+                }
+            } else if (replica == null || !survey.works(leader, replica.id())) {
+                behind.add(keyspace);
+            }
+        }
+        return objection(
+                behind, "member " + name(cluster, memberId) + " has not caught up in ", leaderless);
+    }
+
+    /** The keyspaces that have not proved that they are rid of a leaving member. */
+    List<Keyspace> remaining(long memberId) {
+        return catalog.keyspaces().stream()
+                .filter(keyspace -> keyspace.state() != Keyspace.State.DELETED)
+                .filter(keyspace -> !keyspace.isOrphan() && holds(keyspace, memberId))
+                .toList();
+    }
+
+    private boolean holds(Keyspace keyspace, long memberId) {
+        MembershipSurvey.Leader leader = survey.leader(keyspace.clusterId());
+        if (leader == null) {
+            return keyspace.state() == Keyspace.State.ACTIVE && mayVote(memberId, keyspace);
+        }
+        // A leader that lacks the mark could still add the member, and promote it.
+        return !leader.member().leaving().contains(memberId)
+                || leader.view().isChanging()
+                || Stream.concat(leader.view().voters().stream(), leader.view().learners().stream())
+                        .anyMatch(id -> ReplicaIds.isOn(id, memberId));
+    }
+
+    private boolean mayVote(long memberId, Keyspace keyspace) {
+        ClusterMember member = cluster.members().get(memberId);
+        return member != null
+                && !member.isLearner()
+                && keyspace.assignments().containsKey(memberId);
+    }
+
+    /**
+     * A damaged member that asks about itself may have missed a deletion, and would never get its
+     * repair. The member that removes it checks again, with a current catalog.
+     */
+    private boolean mayBeDeleted(long memberId, Keyspace keyspace) {
+        MembershipReport report = survey.reports().get(memberId);
+        return memberId == selfId
+                && report != null
+                && report.isDamaged()
+                && survey.reports().values().stream()
+                        .filter(other -> other.memberId() != memberId)
+                        .noneMatch(other -> other.replicas().containsKey(keyspace.clusterId()));
+    }
+
+    /** Whether so many voters cannot run it that waiting does not help. Silence proves nothing. */
+    private boolean isBroken(Keyspace keyspace) {
+        return !GroupPlanner.isMajority(
+                cluster.confState().voters(),
+                id -> {
+                    MembershipReport report = survey.reports().get(id);
+                    return report == null || !report.troubled().contains(keyspace.clusterId());
+                });
+    }
+
+    private boolean works(MembershipSurvey.Leader leader, long replicaId, Set<Long> absent) {
+        return survey.works(leader, replicaId) && !isOnAny(replicaId, absent);
+    }
+
+    private static boolean isOnAny(long replicaId, Set<Long> memberIds) {
+        return memberIds.stream().anyMatch(id -> ReplicaIds.isOn(replicaId, id));
+    }
+
+    private List<Keyspace> active() {
+        return catalog.keyspaces().stream()
+                .filter(keyspace -> keyspace.state() == Keyspace.State.ACTIVE)
+                .filter(keyspace -> !keyspace.isOrphan())
+                .toList();
+    }
+
+    private static @Nullable String objection(
+            List<Keyspace> affected, String why, List<Keyspace> leaderless) {
+        List<String> parts = new ArrayList<>();
+        if (!affected.isEmpty()) {
+            parts.add(why + names(affected));
+        }
+        if (!leaderless.isEmpty()) {
+            parts.add(
+                    "there is no leader in "
+                            + names(leaderless)
+                            + "; restore or delete a keyspace that is broken for good");
+        }
+        return parts.isEmpty() ? null : String.join("; ", parts);
+    }
+
+    static String names(List<Keyspace> keyspaces) {
+        List<String> names = keyspaces.stream().map(Keyspace::name).distinct().sorted().toList();
+        int shown = Math.min(names.size(), NAMES_MAX);
+        return (names.size() == 1 ? "keyspace " : "keyspaces ")
+                + String.join(", ", names.subList(0, shown))
+                + (shown < names.size() ? " and " + (names.size() - shown) + " more" : "");
+    }
+
+    /** A member's name, or its ID if it has none. */
+    static String name(ClusterView cluster, long memberId) {
+        ClusterMember member = cluster.members().get(memberId);
+        return member == null || member.name().isEmpty() ? MemberIds.text(memberId) : member.name();
+    }
+}

@@ -1,0 +1,44 @@
+package dev.plinth.keyspaces.membership;
+
+import dev.plinth.server.state.cluster.ClusterView;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A keyspace's raft group, as its replica here sees it. Any thread. Only the methods that return a
+ * future disturb a group that rests, and those futures may never complete.
+ */
+interface RaftGroup {
+    /**
+     * Raft's state at one moment.
+     *
+     * @param stored how far each replica has the log; empty unless this one leads, and stays
+     */
+    record Progress(long term, long appliedIndex, Map<Long, Long> stored) {}
+
+    /** The ID of the replica here. */
+    long id();
+
+    /** A replica's ID; 0 if there is none. */
+    long leaderId();
+
+    long term();
+
+    long appliedIndex();
+
+    /** Its replicas. */
+    ClusterView view();
+
+    /** On the leader, the replicas that had about all of the log when they were last heard. */
+    Set<Long> caughtUp();
+
+    CompletableFuture<Progress> inspect();
+
+    /** A caller that stops waiting must complete the future. */
+    CompletableFuture<?> take(GroupChange change);
+
+    default boolean isLeader() {
+        return leaderId() == id();
+    }
+}

@@ -1,0 +1,9 @@
+/**
+ * Makes all keyspaces follow the cluster's members, and spreads their leaders. Read {@link
+ * dev.plinth.keyspaces.membership.MembershipController} first. The classes named {@code Rules} are
+ * pure, and only {@link dev.plinth.keyspaces.membership.MembershipEndpoint} knows sockets.
+ */
+@NullMarked
+package dev.plinth.keyspaces.membership;
+
+import org.jspecify.annotations.NullMarked;

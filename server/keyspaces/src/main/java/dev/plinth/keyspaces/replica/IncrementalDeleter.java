@@ -1,0 +1,300 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.keyspaces.threads.ReplicaThreads;
+import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.AgentRunner;
+import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.observability.Log;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.FileStatus;
+import dev.plinth.walio.io.FileSystemStatus;
+import dev.plinth.walio.io.OpenFlag;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Frees the large files of keyspaces in small steps. A file system that discards freed blocks stops
+ * all writes for a millisecond per megabyte, also those of the other keyspaces.
+ *
+ * <p>A file loses its name as usual, but a descriptor here keeps its blocks. It shrinks only while
+ * that is {@linkplain DiskFile#isLastReference the last reference}, so nobody can notice. Closing
+ * the descriptor leaves the rest to the kernel. That is the answer to every doubt and to a lack of
+ * space, and it also happens when the process ends, so a start finds nothing to clear up.
+ *
+ * <p>Any thread. It has no turns while it is empty.
+ */
+public final class IncrementalDeleter implements Agent, AutoCloseable {
+    static final long STEP_BYTES = 512 << 10;
+    static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
+    /** Each takes a descriptor. Further files are freed at once. */
+    static final int FILES_MAX = 128;
+
+    /** How long to wait for the other users of a file. After that, the last of them frees it. */
+    static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    // Twice the reserve below which keyspaces refuse puts.
+    private static final int MARGIN_PARTS = 5;
+    private static final long MARGIN_BYTES_MAX = 4L << 30;
+
+    /** There are no pauses while the files take more than this part of the room. */
+    private static final int BACKLOG_PARTS = 4;
+
+    /** Takes a name from a file. */
+    interface Removal {
+        void run() throws IOException;
+    }
+
+    /**
+     * @param isCut whether it has had a step, so that its removal is durable
+     */
+    private record Item(DiskFile file, long bytes, long sinceNanos, boolean isCut) {}
+
+    private final Disk disk;
+    private final List<Path> folders;
+    private final Clock clock;
+    private final Function<IncrementalDeleter, Runnable> start;
+    private final RunningParts parts;
+
+    // Guarded by this. The file that is having its step is not among them.
+    private final Deque<Item> items = new ArrayDeque<>();
+    private @Nullable Runnable wake;
+    private boolean isClosed;
+
+    /** Only for the turns. */
+    private long dueNanos;
+
+    /**
+     * @param folders one on each file system whose space matters; they need not exist
+     * @param start begins the turns, when the first file comes. Returns what arranges a turn
+     * @param parts ends the turns
+     */
+    IncrementalDeleter(
+            Disk disk,
+            List<Path> folders,
+            Clock clock,
+            Function<IncrementalDeleter, Runnable> start,
+            RunningParts parts) {
+        this.disk = disk;
+        this.folders = folders;
+        this.clock = clock;
+        this.start = start;
+        this.parts = parts;
+        this.dueNanos = clock.monotonicNanos();
+    }
+
+    static IncrementalDeleter on(
+            ReplicaThreads threads, Disk disk, List<Path> folders, Clock clock, Log log) {
+        RunningParts parts = new RunningParts(log);
+        return new IncrementalDeleter(
+                disk, folders, clock, deleter -> deleter.startOn(threads, log), parts);
+    }
+
+    private Runnable startOn(ReplicaThreads threads, Log log) {
+        AgentRunner agents =
+                threads.open(
+                                parts,
+                                (_, cause) -> {
+                                    log.error("failed to free a deleted file in steps", cause);
+                                    refuseMore();
+                                    freeAll();
+                                },
+                                log)
+                        .agents();
+        AgentRunner.Driver driver = agents.drive(this, AgentRunner.Work.COMMIT);
+        parts.onClose(name(), driver);
+        driver.start();
+        return driver::wake;
+    }
+
+    /** Runs the removal, and takes over the file that had this name, if there was a large one. */
+    void remove(Path path, Removal removal) throws IOException {
+        Item item = hold(path);
+        boolean isKept = false;
+        try {
+            removal.run();
+            isKept = item != null && offer(item);
+        } finally {
+            if (item != null && !isKept) {
+                free(item);
+            }
+        }
+    }
+
+    private @Nullable Item hold(Path path) {
+        try {
+            if (!disk.exists(path)) {
+                return null;
+            }
+            FileStatus status = disk.status(path);
+            if (!status.isRegular() || status.allocatedBytes() <= STEP_BYTES || roomBytes() <= 0) {
+                return null;
+            }
+            DiskFile file = disk.open(path, 0, OpenFlag.WRITE);
+            Item item = new Item(file, status.sizeBytes(), clock.monotonicNanos(), false);
+            if (canShrinkLater(file)) {
+                return item;
+            }
+            free(item);
+            return null;
+        } catch (IOException _) {
+            return null; // The removal needs no descriptor, and reports a broken disk.
+        }
+    }
+
+    /**
+     * A file system that cannot tell who uses a file allows no steps. NFS and FUSE would also
+     * rename an open file instead of removing it, and its folder could then not be removed.
+     */
+    private static boolean canShrinkLater(DiskFile file) {
+        try {
+            var _ = file.isLastReference();
+            return true;
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    private synchronized boolean offer(Item item) {
+        if (isClosed || items.size() >= FILES_MAX) {
+            return false;
+        }
+        if (wake == null) {
+            wake = start.apply(this);
+        }
+        items.addLast(item);
+        wake.run();
+        return true;
+    }
+
+    /** The free space beyond the margin, on the file system that has the least. */
+    private long roomBytes() {
+        long room = Long.MAX_VALUE;
+        try {
+            for (Path folder : folders) {
+                if (disk.exists(folder)) {
+                    FileSystemStatus status = disk.fileSystem(folder);
+                    long margin = Math.min(status.totalBytes() / MARGIN_PARTS, MARGIN_BYTES_MAX);
+                    room = Math.min(room, status.availableBytes() - margin);
+                }
+            }
+            return room;
+        } catch (IOException _) {
+            return 0;
+        }
+    }
+
+    @Override
+    public String name() {
+        return "trash";
+    }
+
+    @Override
+    public int doWork() {
+        if (idleNanosMax() > 0) {
+            return 0;
+        }
+        long room = roomBytes();
+        if (room <= 0) {
+            freeAll();
+            return 0;
+        }
+        Item item = poll();
+        boolean hasFreed = item != null && step(item);
+        boolean isUrgent = hasFreed && backlogBytes() > room / BACKLOG_PARTS;
+        dueNanos = clock.monotonicNanos() + (isUrgent ? 0 : PAUSE_NANOS);
+        return isUrgent ? 1 : 0;
+    }
+
+    /** Returns false if the file is still in use. */
+    private boolean step(Item item) {
+        DiskFile file = item.file();
+        boolean isKept = false;
+        try {
+            if (!file.isLastReference()) {
+                isKept = clock.monotonicNanos() - item.sinceNanos() < PATIENCE_NANOS;
+                if (isKept) {
+                    putLast(item);
+                }
+                return false;
+            }
+            long rest = file.size() - STEP_BYTES;
+            if (rest > 0) {
+                if (!item.isCut()) {
+                    makeRemovalDurable(file.path());
+                }
+                file.ftruncate(rest);
+                putLast(new Item(file, rest, item.sinceNanos(), true));
+                isKept = true;
+            }
+            return true;
+        } catch (IOException _) {
+            return true; // The kernel frees the rest.
+        } finally {
+            if (!isKept) {
+                free(item);
+            }
+        }
+    }
+
+    /** Otherwise, a loss of power could bring back the name with a part of the file. */
+    private void makeRemovalDurable(Path name) throws IOException {
+        Path folder = name.toAbsolutePath();
+        do {
+            folder = Objects.requireNonNull(folder.getParent());
+        } while (!disk.exists(folder));
+        disk.syncDirectory(folder);
+    }
+
+    @Override
+    public synchronized long idleNanosMax() {
+        return items.isEmpty() ? Long.MAX_VALUE : Math.max(0, dueNanos - clock.monotonicNanos());
+    }
+
+    private synchronized long backlogBytes() {
+        return items.stream().mapToLong(Item::bytes).sum();
+    }
+
+    private synchronized @Nullable Item poll() {
+        return items.pollFirst();
+    }
+
+    private synchronized void putLast(Item item) {
+        items.addLast(item);
+    }
+
+    private synchronized void refuseMore() {
+        isClosed = true;
+    }
+
+    private void freeAll() {
+        for (Item item = poll(); item != null; item = poll()) {
+            free(item);
+        }
+    }
+
+    private static void free(Item item) {
+        try {
+            item.file().close();
+        } catch (IOException _) {
+            // The descriptor is gone all the same, and it has written nothing.
+        }
+    }
+
+    /** Frees the rest at once, like all files that come later. */
+    @Override
+    public void close() {
+        refuseMore();
+        parts.close();
+        freeAll();
+    }
+}

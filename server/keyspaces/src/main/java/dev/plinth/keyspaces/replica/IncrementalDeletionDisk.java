@@ -1,0 +1,42 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.walio.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A disk that leaves the files which it deletes or replaces to an {@link IncrementalDeleter}. Any
+ * thread.
+ */
+public final class IncrementalDeletionDisk extends ForwardingDisk {
+    private final Supplier<@Nullable IncrementalDeleter> deleter;
+
+    /**
+     * @param deleter gives null while no keyspaces run, which a pause could disturb
+     */
+    public IncrementalDeletionDisk(Disk disk, Supplier<@Nullable IncrementalDeleter> deleter) {
+        super(disk);
+        this.deleter = deleter;
+    }
+
+    @Override
+    public void rename(Path source, Path target) throws IOException {
+        remove(target, () -> super.rename(source, target));
+    }
+
+    @Override
+    public void unlink(Path path) throws IOException {
+        remove(path, () -> super.unlink(path));
+    }
+
+    private void remove(Path path, IncrementalDeleter.Removal removal) throws IOException {
+        IncrementalDeleter present = deleter.get();
+        if (present == null) {
+            removal.run();
+        } else {
+            present.remove(path, removal);
+        }
+    }
+}

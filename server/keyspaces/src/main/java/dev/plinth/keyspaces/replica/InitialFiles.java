@@ -1,0 +1,146 @@
+package dev.plinth.keyspaces.replica;
+
+import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.pagestore.Compaction;
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.WriteTransaction;
+import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.options.Options;
+import dev.plinth.server.config.CompatVersion;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.Versions;
+import dev.plinth.server.state.snapshot.SavedSnapshot;
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.RestoredDatabase;
+import dev.plinth.server.state.storage.RestoredMember;
+import dev.plinth.server.state.storage.WalMetadata;
+import dev.plinth.walio.WalOptions;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import dev.plinth.walio.io.DiskFile;
+import dev.plinth.walio.io.OpenFlag;
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * Writes the database and the log with which a replica begins.
+ *
+ * @param version the group's first cluster version
+ */
+record InitialFiles(
+        Disk disk, Clock clock, WalOptions wal, WalMetadata owner, CompatVersion version) {
+    private static final long TRANSACTION_BYTES = 16 << 20;
+
+    /** The file grows in small steps, because some disks stall while they free its blocks. */
+    private static final Options OPTIONS =
+            Options.etcd()
+                    .withInitialMapBytes(256 << 10)
+                    .withAllocationStepBytes(1 << 20)
+                    .withPopulate(false);
+
+    /** For a replica that gets everything from its leader. */
+    void joining(DataDir dir) throws IOException {
+        RestoredMember.writeEmpty(disk, clock, dir.wal(), owner, view(List.of()), version, wal);
+    }
+
+    void empty(DataDir dir, ClusterMember founder) throws IOException {
+        ClusterView founders = view(List.of(founder));
+        try (Database database = Database.open(disk, dir.database(), OPTIONS)) {
+            database.update(change -> {
+                RestoredDatabase.keepOnlyContent(change, version.clusterVersion());
+                // The log's two entries count as applied, so that the founder leads at once.
+                RestoredDatabase.setMembers(change, founders, 2);
+            });
+        }
+        RestoredMember.writeEmpty(disk, clock, dir.wal(), owner, founders, version, wal);
+    }
+
+    /**
+     * @param throttled the disk for the copies of the snapshot
+     */
+    void fromSnapshot(
+            DataDir dir, ClusterMember founder, Path snapshot, SnapshotCheck check, Disk throttled)
+            throws IOException, StartException {
+        ClusterView founders = view(List.of(founder));
+        Path copy = dir.snap().resolve("db.tmp");
+        copyChecked(throttled, snapshot, copy);
+        try {
+            try (Database database = Database.open(disk, copy, OPTIONS)) {
+                try (ReadTransaction read = database.beginRead()) {
+                    check.run(read);
+                }
+                database.update(change -> {
+                    requireKnown(change);
+                    RestoredDatabase.keepOnlyContent(change, version.clusterVersion());
+                    RestoredDatabase.setMembers(change, founders, 1);
+                });
+            }
+            // The keyspace's own snapshots would show what the free pages still have of the source
+            // cluster.
+            Compaction.copy(throttled, copy, dir.database(), OPTIONS, TRANSACTION_BYTES);
+        } catch (DatabaseException | IllegalArgumentException e) {
+            // The operator does not know the copy.
+            String reason = String.valueOf(e.getMessage()).replace(copy + ": ", "");
+            throw new StartException("the snapshot cannot be used: " + reason, e);
+        }
+        disk.unlink(copy);
+        RestoredMember.write(disk, clock, dir.snap(), dir.wal(), owner, founders, version, wal);
+    }
+
+    private static void requireKnown(WriteTransaction change) {
+        if (change.root().bucket(SchemaBucket.KEY.nameBytes()) == null) {
+            throw new IllegalArgumentException("it is not a database of etcd");
+        }
+        String source = RestoredDatabase.clusterVersion(change);
+        if (source != null
+                && Versions.isRelease(source)
+                && Versions.compare(Versions.cluster(source), CompatVersion.V3_7.clusterVersion())
+                        > 0) {
+            throw new IllegalArgumentException(
+                    "it is of version " + source + ", which this release does not know");
+        }
+    }
+
+    private static void copyChecked(Disk disk, Path snapshot, Path copy)
+            throws IOException, StartException {
+        SavedSnapshot copied;
+        try (DiskFile source = disk.open(snapshot, 0, OpenFlag.READ);
+                DiskFile target =
+                        disk.open(copy, Disk.OWNER_FILE, OpenFlag.WRITE, OpenFlag.CREATE);
+                Arena arena = Arena.ofConfined()) {
+            copied =
+                    SavedSnapshot.copy(
+                            DiskStreams.reading(source, arena),
+                            DiskStreams.writing(target, arena),
+                            _ -> {});
+        }
+        byte[] expected = copied.expected();
+        if (expected == null) {
+            throw new StartException(
+                    "the snapshot does not end with a checksum: it is incomplete, compressed, or not from \"snapshot save\"");
+        }
+        if (!Arrays.equals(expected, copied.found())) {
+            throw new StartException(
+                    "the snapshot is damaged: it ends with the checksum %s, but its content has %s"
+                            .formatted(
+                                    HexFormat.of().formatHex(expected),
+                                    HexFormat.of().formatHex(copied.found())));
+        }
+    }
+
+    private static ClusterView view(List<ClusterMember> members) {
+        NavigableMap<Long, ClusterMember> byId = new TreeMap<>(Long::compareUnsigned);
+        members.forEach(member -> byId.put(member.id(), member));
+        return new ClusterView(byId, Set.of(), null, null);
+    }
+}

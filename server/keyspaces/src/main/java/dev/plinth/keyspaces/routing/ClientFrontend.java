@@ -1,0 +1,273 @@
+package dev.plinth.keyspaces.routing;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.local.KeyspaceObstacles;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.metrics.KeyspaceMetrics;
+import dev.plinth.keyspaces.metrics.KeyspacePages;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.ClientPorts;
+import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.memory.MemoryPlan;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.threads.CallThreads;
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Leads the clients of a member to its keyspaces. It has no thread, and a timer only while a port
+ * cannot be opened. Any thread.
+ */
+public final class ClientFrontend implements AutoCloseable {
+    private static final long RETRY_SECONDS = 1;
+
+    private final LocalKeyspaces keyspaces;
+    private final CallThreads threads;
+    private final Log log;
+    private final ClientPorts clients;
+    private final MemoryBudget memory;
+    private final ConnectionRouter router;
+    private final RoutedSockets routedSockets;
+    private final OwnPorts ports;
+    private final KeyspaceMetrics metrics;
+
+    /** The review that has yet to begin. All changes until then share it. */
+    private final AtomicReference<@Nullable CompletableFuture<Void>> nextReview =
+            new AtomicReference<>();
+
+    private final Set<Long> changedReplicas = ConcurrentHashMap.newKeySet();
+    private final AtomicBoolean isRetrying = new AtomicBoolean();
+    private volatile boolean isClosed;
+
+    private ClientFrontend(RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces) {
+        Surroundings around = member.opened().around();
+        this.clients = clients;
+        memory = member.services().memory();
+        this.keyspaces = keyspaces;
+        this.threads = member.services().threads();
+        this.log = around.log();
+        MemoryPlan plan = MemoryPlan.ofProcess();
+        router =
+                new ConnectionRouter(
+                        keyspaces,
+                        ownUrls(around.config()),
+                        clients.connectionsMax(),
+                        plan.tenantConnectionsMax());
+        metrics = new KeyspaceMetrics(keyspaces, router::connections, obstacles(), around.clock());
+        routedSockets =
+                new RoutedSockets(
+                        router,
+                        clients,
+                        plan.tenantConnectionBytes(),
+                        page -> isOpenToTenants(member) ? KeyspaceMetrics.withoutNames(page) : page,
+                        why -> metrics.refused(why.label()),
+                        () -> Instant.ofEpochMilli(around.clock().wallMillis()),
+                        log);
+        ports =
+                new OwnPorts(
+                        around.config().listeners().client(),
+                        url -> clients.listen(url, routedSockets.router(url.port()), memory),
+                        log);
+    }
+
+    /**
+     * Takes over the member's client ports, and registers the metrics of keyspaces. This does not
+     * block. If the catalog is not empty at the member's start, call it before clients are served.
+     */
+    public static ClientFrontend open(
+            RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces) {
+        ClientFrontend frontend = new ClientFrontend(member, clients, keyspaces);
+        frontend.takeOver(member);
+        return frontend;
+    }
+
+    private void takeOver(RunningMember member) {
+        metrics.register(
+                member.opened().around().metrics(),
+                Stream.of(Refusal.values()).map(Refusal::label).toList());
+        metrics.countFor(member.services().state().others());
+        clients.screenMetricsWith(
+                new KeyspacePages(
+                        keyspaces,
+                        obstacles(),
+                        name -> router.rules().isTenant(name),
+                        replica -> routedSockets.servicesOf(replica).get().endpoints()));
+        clients.routeWith(routedSockets.router(0)).forEach(routedSockets::adopt);
+        keyspaces.onReplicaChange(changedReplicas::add);
+        keyspaces.onChange(this::changed);
+        changed();
+    }
+
+    /**
+     * Whether only a password, which the metrics do not ask for, keeps tenants out of the main
+     * store.
+     */
+    private boolean isOpenToTenants(RunningMember main) {
+        return main.services().state().auth().isEnabled()
+                && !keyspaces.catalog().keyspaces().isEmpty()
+                && !router.rules().guardsMain();
+    }
+
+    private static List<String> ownUrls(ServerConfig config) {
+        ServerConfig.Listeners listeners = config.listeners();
+        return Stream.of(
+                        config.cluster().advertiseClient(),
+                        listeners.client(),
+                        listeners.clientHttp())
+                .flatMap(urls -> ListenUrl.texts(urls).stream())
+                .toList();
+    }
+
+    /** How the main store's open connections have come in. This needs no front end. */
+    public static Set<ClientInfo> mainClients(ClientPorts clients) {
+        return clients.mainConnections().stream()
+                .map(channel -> RoutedSockets.clientInfo(channel, 0))
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** Those of {@link #mainClients} that another catalog would refuse, or lead to a keyspace. */
+    public static Set<ClientInfo> lockedOut(
+            RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces, Catalog next) {
+        RoutingRules rules =
+                ConnectionRouter.rules(
+                        next, keyspaces.members(), ownUrls(member.opened().around().config()));
+        return mainClients(clients).stream()
+                .filter(clientInfo -> !rules.choose(clientInfo).equals(RoutingDecision.MAIN))
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** Why a keyspace's port could not be opened, which is tried again; otherwise null. */
+    public @Nullable String portTrouble(int port) {
+        return ports.trouble(port);
+    }
+
+    /** Whether a keyspace gets no further connection on this member. */
+    public boolean isFull(long clusterId) {
+        return router.isFull(clusterId);
+    }
+
+    private KeyspaceObstacles obstacles() {
+        return new KeyspaceObstacles(keyspaces, this::portTrouble, this::isFull);
+    }
+
+    /** How the keyspaces' open connections have come in. */
+    public List<ClientInfo> tenants() {
+        return router.tenants();
+    }
+
+    /** The connections of a keyspace on this member. */
+    public int connections(long clusterId) {
+        return router.connections(clusterId);
+    }
+
+    /** Closes the connections of a keyspace on this member. Its clients may connect again. */
+    public void disconnect(long clusterId) {
+        router.disconnect(clusterId);
+    }
+
+    /** Completes when the ports and the open connections follow the catalog as it is now. */
+    public CompletionStage<Void> settled() {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        CompletableFuture<Void> pending = nextReview.compareAndExchange(null, done);
+        if (pending != null) {
+            return pending;
+        }
+        try {
+            threads.background().execute(() -> review(done));
+        } catch (RejectedExecutionException _) {
+            // The member is stopping, and closes the ports itself.
+            done.complete(null);
+        }
+        return done;
+    }
+
+    private void changed() {
+        metrics.changed();
+        var _ = settled();
+    }
+
+    private void review(CompletableFuture<Void> done) {
+        synchronized (ports) {
+            nextReview.set(null);
+            Set<Long> changed = Set.copyOf(changedReplicas);
+            changed.forEach(changedReplicas::remove);
+            try {
+                router.review(changed::contains);
+                routedSockets.forgetClosedReplicas(keyspaces);
+                if (!keyspaces.catalog().keyspaces().isEmpty()) {
+                    // This must come before their ports open, which get fewer places on that loop.
+                    clients.sparePeerLoop();
+                }
+                if (!isClosed && clients.main() == null && servesByName()) {
+                    clients.listenEarly(memory);
+                }
+                if (!isClosed && !ports.follow(router.rules().ports())) {
+                    retryLater();
+                }
+            } catch (RuntimeException e) {
+                changedReplicas.addAll(changed);
+                if (!isClosed) {
+                    log.error("cannot follow a change of the keyspaces; will try again", e);
+                    retryLater();
+                }
+            }
+        }
+        metrics.changed();
+        done.complete(null);
+    }
+
+    /** Whether a keyspace is ready for clients of the member's own ports. */
+    private boolean servesByName() {
+        for (Keyspace keyspace : keyspaces.catalog().keyspaces()) {
+            Address address = keyspace.address();
+            Replica replica = keyspaces.replica(keyspace.clusterId());
+            boolean hasName = !address.serverNames().isEmpty() || !address.clientNames().isEmpty();
+            if (hasName && replica != null && replica.isAnnounced()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private void retryLater() {
+        if (isRetrying.getAndSet(true)) {
+            return;
+        }
+        Runnable retry =
+                () -> {
+                    isRetrying.set(false);
+                    changed();
+                };
+        try {
+            var _ = threads.timer().schedule(retry, RETRY_SECONDS, TimeUnit.SECONDS);
+        } catch (RejectedExecutionException _) {
+            // The member is stopping.
+        }
+    }
+
+    /** Closes the keyspaces' own ports. The rules stay, so that nobody falls through meanwhile. */
+    @Override
+    public void close() {
+        synchronized (ports) {
+            isClosed = true;
+            var _ = ports.follow(Set.of());
+        }
+    }
+}

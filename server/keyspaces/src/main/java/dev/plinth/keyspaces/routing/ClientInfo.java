@@ -1,0 +1,29 @@
+package dev.plinth.keyspaces.routing;
+
+import io.netty.util.NetUtil;
+import java.util.Locale;
+
+/**
+ * What a connection says about the store that it wants.
+ *
+ * @param port a keyspace's own port; 0 for any client port of the member
+ * @param serverName from its TLS handshake, in lower case and without a final dot; empty for none
+ * @param clientName the common name in its verified certificate; empty for none
+ * @param isPlainSocket whether it uses a Unix socket without TLS
+ */
+public record ClientInfo(int port, String serverName, String clientName, boolean isPlainSocket) {
+    public ClientInfo {
+        serverName = normal(serverName);
+    }
+
+    /** Some clients send an IP address as the server name, which the others leave out. */
+    static String normal(String serverName) {
+        String name = serverName.toLowerCase(Locale.ROOT);
+        if (NetUtil.isValidIpV4Address(name) || NetUtil.isValidIpV6Address(name)) {
+            return "";
+        }
+        return name.length() > 1 && name.endsWith(".")
+                ? name.substring(0, name.length() - 1)
+                : name;
+    }
+}

@@ -1,0 +1,331 @@
+package dev.plinth.keyspaces.routing;
+
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.keyspaces.local.LocalKeyspaces;
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.state.cluster.ClusterView;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.SequencedSet;
+import java.util.function.LongPredicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Binds each connection to one store, and cuts it when that binding no longer holds. It has no
+ * sockets, threads or clock. Thread-safe; it calls a {@link RoutedConnection} outside its lock.
+ */
+public final class ConnectionRouter {
+    private sealed interface Verdict {}
+
+    private record ToMain() implements Verdict {}
+
+    /** A replica that starts again is another object, so the verdict changes with it. */
+    private record ToReplica(Replica replica) implements Verdict {}
+
+    private record Waiting(long clusterId) implements Verdict {}
+
+    private record Refused(Refusal why) implements Verdict {}
+
+    /**
+     * @param clusterId the keyspace that the rules have chosen; 0 if there is none
+     */
+    private record Binding(ClientInfo clientInfo, Verdict verdict, long clusterId) {}
+
+    /** The rules, and what they were made from. */
+    private record Known(Catalog catalog, ClusterView members, RoutingRules rules) {}
+
+    private final LocalKeyspaces keyspaces;
+    private final List<String> ownUrls;
+    private final ConnectionQuotas shares;
+    private final SequencedMap<RoutedConnection, Binding> bindings = new LinkedHashMap<>();
+
+    /** Those in their handshake, and the refused ones; the oldest first. */
+    private final SequencedSet<RoutedConnection> unrouted = new LinkedHashSet<>();
+
+    private volatile @Nullable Known known;
+
+    /** Those by which the last review has decided. */
+    private @Nullable RoutingRules reviewed;
+
+    /**
+     * @param ownUrls this member's client URLs, which the cluster may not know yet
+     * @param filesMax the connections for which the process has descriptors, without keyspaces
+     * @param heapMax the connections of keyspaces for which it has memory
+     */
+    public ConnectionRouter(
+            LocalKeyspaces keyspaces, List<String> ownUrls, int filesMax, int heapMax) {
+        this.keyspaces = keyspaces;
+        this.ownUrls = List.copyOf(ownUrls);
+        this.shares = new ConnectionQuotas(filesMax, heapMax);
+    }
+
+    static RoutingRules rules(Catalog catalog, ClusterView members, List<String> ownUrls) {
+        Stream<String> urls = members.list().stream().flatMap(each -> each.clientUrls().stream());
+        return new RoutingRules(catalog, Stream.concat(ownUrls.stream(), urls).toList());
+    }
+
+    /** The rules of the current catalog, even before {@link #review} has seen it. */
+    @SuppressWarnings("ReferenceEquality") // both are replaced when they change, and are large
+    public synchronized RoutingRules rules() {
+        Catalog catalog = keyspaces.catalog();
+        ClusterView members = keyspaces.members();
+        Known now = known;
+        if (now == null || now.catalog() != catalog || now.members() != members) {
+            now = new Known(catalog, members, rules(catalog, members, ownUrls));
+            known = now;
+            shares.keepFilesFor(
+                    (int)
+                            catalog.keyspaces().stream()
+                                    .filter(each -> each.state() != State.DELETED)
+                                    .count());
+        }
+        return now.rules();
+    }
+
+    /** Those of the latest {@link #review}, or later ones. This takes no lock. */
+    RoutingRules reviewedRules() {
+        Known now = known;
+        return now == null ? rules() : now.rules();
+    }
+
+    /**
+     * A connection begins its handshake. If too many do, the oldest gives way. Refusing the new one
+     * would let anybody keep all others out with silent connections.
+     */
+    public void accepted(RoutedConnection routed) {
+        RoutedConnection oldest = null;
+        synchronized (this) {
+            if (!shares.hasRoom(ConnectionQuotas.UNROUTED) && !unrouted.isEmpty()) {
+                oldest = unrouted.getFirst();
+                left(oldest);
+            }
+            unrouted.add(routed);
+            shares.add(ConnectionQuotas.UNROUTED);
+        }
+        if (oldest != null) {
+            oldest.cut();
+        }
+    }
+
+    /** Its handshake is done. */
+    public void arrived(RoutedConnection routed, ClientInfo clientInfo) {
+        Runnable action;
+        synchronized (this) {
+            action = bind(routed, clientInfo, decide(rules(), clientInfo, /* mayWait= */ true));
+        }
+        action.run();
+    }
+
+    /** The main store served it before there were keyspaces. The next review decides on it. */
+    public synchronized void adopt(RoutedConnection routed, ClientInfo clientInfo) {
+        left(routed);
+        bindings.put(routed, new Binding(clientInfo, new ToMain(), 0));
+        shares.add(ConnectionQuotas.MAIN);
+    }
+
+    /**
+     * Ends its wait, unless its replica is about to start. After a restart, hundreds of refused
+     * clients would repeat their calls, and take the processor from the starts that they wait for.
+     */
+    public void giveUp(RoutedConnection routed) {
+        Runnable action;
+        synchronized (this) {
+            Binding binding = bindings.get(routed);
+            if (binding == null || !(binding.verdict() instanceof Waiting(long clusterId))) {
+                return;
+            }
+            ClientInfo clientInfo = binding.clientInfo();
+            boolean mayWait = keyspaces.isStarting(clusterId);
+            action = bind(routed, clientInfo, decide(rules(), clientInfo, mayWait));
+        }
+        action.run();
+    }
+
+    /** It is closed. Calling this again does nothing. */
+    public synchronized void left(RoutedConnection routed) {
+        Binding binding = bindings.remove(routed);
+        if (unrouted.remove(routed)) {
+            shares.remove(ConnectionQuotas.UNROUTED);
+        } else if (binding != null) {
+            shares.remove(owner(binding.verdict()));
+        }
+    }
+
+    /**
+     * Call this after each change of the catalog, the members or a replica. While the rules stay
+     * the same, it skips the connections of keyspaces whose replica has not changed, because a
+     * restart or a crash changes hundreds of replicas one after the other.
+     *
+     * @param hasChanged whether a keyspace's replica may have changed since the last call
+     */
+    public void review(LongPredicate hasChanged) {
+        List<Runnable> actions = new ArrayList<>();
+        synchronized (this) {
+            RoutingRules rules = rules();
+            boolean areRulesNew = !rules.equals(reviewed);
+            Map<RoutedConnection, Binding> concerned = new LinkedHashMap<>();
+            bindings.forEach((routed, binding) -> {
+                if (areRulesNew
+                        || binding.clusterId() == 0
+                        || hasChanged.test(binding.clusterId())) {
+                    concerned.put(routed, binding);
+                }
+            });
+            for (Map.Entry<RoutedConnection, Binding> entry : concerned.entrySet()) {
+                RoutedConnection routed = entry.getKey();
+                Binding binding = entry.getValue();
+                boolean waits = binding.verdict() instanceof Waiting;
+                Verdict now = decide(rules, binding.clientInfo(), waits);
+                // One that has waited may have taken this one's place.
+                if (!bindings.containsKey(routed)) {
+                    continue;
+                }
+                if (now.equals(binding.verdict())) {
+                    bindings.put(
+                            routed,
+                            new Binding(binding.clientInfo(), now, chosen(binding.clientInfo())));
+                } else if (waits) {
+                    actions.add(bind(routed, binding.clientInfo(), now));
+                } else {
+                    // Also a refused one, whose client then connects again and is served.
+                    left(routed);
+                    actions.add(routed::cut);
+                }
+            }
+            reviewed = rules;
+        }
+        actions.forEach(Runnable::run);
+    }
+
+    void disconnect(long clusterId) {
+        List<RoutedConnection> routedConnections;
+        synchronized (this) {
+            routedConnections = connectionsOf(clusterId).toList();
+        }
+        routedConnections.forEach(RoutedConnection::cut);
+    }
+
+    /** The newest first. */
+    private Stream<RoutedConnection> connectionsOf(Object owner) {
+        return bindings.reversed().entrySet().stream()
+                .filter(entry -> owner(entry.getValue().verdict()).equals(owner))
+                .map(Map.Entry::getKey);
+    }
+
+    synchronized List<ClientInfo> tenants() {
+        return bindings.values().stream()
+                .filter(binding -> binding.verdict() instanceof ToReplica)
+                .map(Binding::clientInfo)
+                .distinct()
+                .toList();
+    }
+
+    public synchronized int connections(long clusterId) {
+        return shares.count(clusterId);
+    }
+
+    /** Whether {@link #bind} would refuse a further connection of a keyspace. */
+    synchronized boolean isFull(long clusterId) {
+        return !shares.hasRoom(clusterId) && shares.richerThan(clusterId) == null;
+    }
+
+    private Verdict decide(RoutingRules rules, ClientInfo clientInfo, boolean mayWait) {
+        return switch (rules.choose(clientInfo)) {
+            case RoutingDecision.Main _ ->
+                    rules.isHeld(clientInfo)
+                                    || (rules.mayBeTenant(clientInfo) && keyspaces.isBehind())
+                            ? new Refused(Refusal.UNCONFIRMED)
+                            : new ToMain();
+            case RoutingDecision.Refused(Refusal why) -> new Refused(why);
+            case RoutingDecision.To(Keyspace keyspace) ->
+                    decide(keyspace, rules.isHeld(clientInfo), mayWait);
+        };
+    }
+
+    private Verdict decide(Keyspace keyspace, boolean isHeld, boolean mayWait) {
+        if (keyspace.state() == State.DELETED) {
+            return new Refused(Refusal.DELETED);
+        }
+        long clusterId = keyspace.clusterId();
+        Replica replica = keyspaces.replica(clusterId);
+        boolean hasEnded = replica != null && replica.end() != null;
+        boolean isActive = keyspace.state() == State.ACTIVE;
+        boolean isReady = replica != null && !hasEnded && keyspaces.isReady(replica);
+        if (replica != null && isReady && isActive && !isHeld) {
+            return new ToReplica(replica);
+        }
+        if (keyspace.isOrphan()) {
+            return new Refused(Refusal.NOT_RUNNING);
+        }
+        if (!isReady) {
+            keyspaces.clientWaits(clusterId);
+        }
+        // A refused client would try again only after a second or more.
+        if (mayWait && !hasEnded && keyspaces.trouble(clusterId) == null) {
+            return new Waiting(clusterId);
+        }
+        if (!isActive) {
+            return new Refused(Refusal.CREATING);
+        }
+        if (isHeld) {
+            return new Refused(Refusal.UNCONFIRMED);
+        }
+        boolean hasOthers = keyspaces.members().members().size() > 1;
+        return new Refused(hasOthers ? Refusal.NOT_RUNNING_HERE : Refusal.NOT_RUNNING);
+    }
+
+    /** Returns what to tell the connection. */
+    private Runnable bind(RoutedConnection routed, ClientInfo clientInfo, Verdict wanted) {
+        left(routed);
+        if (wanted instanceof Refused || shares.hasRoom(owner(wanted))) {
+            return enter(routed, clientInfo, wanted);
+        }
+        Object richer = shares.richerThan(owner(wanted));
+        if (richer == null) {
+            return enter(routed, clientInfo, new Refused(Refusal.TOO_MANY_CONNECTIONS));
+        }
+        RoutedConnection ousted = connectionsOf(richer).findFirst().orElseThrow();
+        left(ousted);
+        Runnable welcome = enter(routed, clientInfo, wanted);
+        return () -> {
+            ousted.cut();
+            welcome.run();
+        };
+    }
+
+    private Runnable enter(RoutedConnection routed, ClientInfo clientInfo, Verdict verdict) {
+        bindings.put(routed, new Binding(clientInfo, verdict, chosen(clientInfo)));
+        shares.add(owner(verdict));
+        if (verdict instanceof Refused) {
+            unrouted.add(routed);
+        }
+        return switch (verdict) {
+            case ToMain _ -> routed::serveMain;
+            case ToReplica(Replica replica) -> () -> routed.serve(replica);
+            case Waiting _ -> routed::await;
+            case Refused(Refusal why) -> () -> routed.refuse(clientInfo, why);
+        };
+    }
+
+    private long chosen(ClientInfo clientInfo) {
+        return reviewedRules().choose(clientInfo) instanceof RoutingDecision.To(Keyspace keyspace)
+                ? keyspace.clusterId()
+                : 0;
+    }
+
+    private static Object owner(Verdict verdict) {
+        return switch (verdict) {
+            case ToMain _ -> ConnectionQuotas.MAIN;
+            case ToReplica(Replica replica) -> replica.clusterId();
+            case Waiting(long clusterId) -> clusterId;
+            case Refused _ -> ConnectionQuotas.UNROUTED;
+        };
+    }
+}

@@ -1,0 +1,78 @@
+package dev.plinth.keyspaces.routing;
+
+import dev.plinth.server.clients.http.HttpConnection;
+import dev.plinth.server.http2.ConnectionHandler;
+import dev.plinth.server.http2.HeaderBlock;
+import dev.plinth.server.http2.RequestHead;
+import dev.plinth.server.http2.ServerStream;
+import dev.plinth.server.http2.StreamListener;
+import io.grpc.Status;
+import io.netty.channel.Channel;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.util.AsciiString;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Refuses requests whose host belongs to another store than their connection. A browser or a proxy
+ * may use one connection for all names that a certificate covers. Only on the event loop.
+ */
+final class HostCheck {
+    private static final AsciiString AUTHORITY = AsciiString.cached(":authority");
+    private static final AsciiString SENT_BY_BROWSERS = AsciiString.cached("sec-fetch-site");
+
+    /** A browser repeats the request on a new connection. */
+    private static final HeaderBlock MISDIRECTED =
+            HeaderBlock.headers(HttpResponseStatus.MISDIRECTED_REQUEST.code())
+                    .add(HttpHeaderNames.CONTENT_TYPE, "application/grpc")
+                    .add("grpc-status", Integer.toString(Status.Code.FAILED_PRECONDITION.value()))
+                    .add(
+                            "grpc-message",
+                            "etcdserver: plinth: the request's host leads to another store than this"
+                                    + " connection, which has another server name")
+                    .build();
+
+    private final ClientInfo clientInfo;
+    private final Supplier<RoutingRules> rules;
+
+    // The latest host that has passed, and by which rules. A client seldom has a second one.
+    private @Nullable AsciiString passed;
+    private @Nullable RoutingRules passedBy;
+
+    private HostCheck(ClientInfo clientInfo, Supplier<RoutingRules> rules) {
+        this.clientInfo = clientInfo;
+        this.rules = rules;
+    }
+
+    /** Checks all further requests of a connection to the member's own ports. Any thread. */
+    static void add(Channel channel, ClientInfo clientInfo, Supplier<RoutingRules> rules) {
+        HostCheck check = new HostCheck(clientInfo, rules);
+        channel.attr(ConnectionHandler.SCREEN).set(check::screen);
+        channel.attr(HttpConnection.IS_MISDIRECTED)
+                .set(request ->
+                        check.fails(request.headers().get(HttpHeaderNames.HOST, ""), false));
+    }
+
+    @SuppressWarnings("ReferenceEquality") // the rules are replaced when they change
+    private @Nullable StreamListener screen(ServerStream stream, RequestHead head) {
+        AsciiString authority = head.get(AUTHORITY);
+        AsciiString host = authority == null ? head.get(HttpHeaderNames.HOST) : authority;
+        RoutingRules now = rules.get();
+        if (host == null || (now == passedBy && host.equals(passed))) {
+            return null;
+        }
+        if (fails(host.toString(), head.get(SENT_BY_BROWSERS) != null)) {
+            return StreamListener.refusing(stream, head, MISDIRECTED);
+        }
+        passed = host;
+        passedBy = now;
+        return null;
+    }
+
+    private boolean fails(String host, boolean isBrowser) {
+        int colon = host.lastIndexOf(':');
+        String name = colon > host.lastIndexOf(']') ? host.substring(0, colon) : host;
+        return rules.get().isMisdirected(clientInfo, name, isBrowser);
+    }
+}

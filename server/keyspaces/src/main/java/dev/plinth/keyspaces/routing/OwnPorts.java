@@ -1,0 +1,107 @@
+package dev.plinth.keyspaces.routing;
+
+import dev.plinth.keyspaces.replica.PortHosts;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.observability.Log;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps the keyspaces' own ports open, on the hosts of the member's client URLs. Thread-safe. */
+final class OwnPorts {
+    /** Opens a listener. */
+    interface Opener {
+        AutoCloseable listen(ListenUrl url) throws IOException;
+    }
+
+    private final List<ListenUrl> hosts;
+    private final Opener opener;
+    private final Log log;
+    private final Map<ListenUrl, AutoCloseable> open = new HashMap<>();
+    private final Map<Integer, String> troubles = new ConcurrentHashMap<>();
+
+    /** The open ports; null unless the last call has opened all of them. */
+    private @Nullable Set<Integer> followed;
+
+    OwnPorts(List<ListenUrl> clientUrls, Opener opener, Log log) {
+        this.hosts = PortHosts.of(clientUrls);
+        this.opener = opener;
+        this.log = log;
+    }
+
+    private static ListenUrl at(ListenUrl url, int port) {
+        String text = url.text().substring(0, url.text().lastIndexOf(':') + 1) + port;
+        ListenUrl plain = url.plain();
+        return new ListenUrl(
+                url.scheme(), url.host(), port, text, plain == null ? null : at(plain, port));
+    }
+
+    /**
+     * Opens these ports, and closes all others. This blocks.
+     *
+     * @return false if a port could not be opened, which the next call tries again
+     */
+    synchronized boolean follow(Set<Integer> ports) {
+        // Each change of each replica comes here.
+        if (ports.equals(followed)) {
+            return true;
+        }
+        followed = null;
+        for (ListenUrl url : List.copyOf(open.keySet())) {
+            if (!ports.contains(url.port())) {
+                close(url);
+            }
+        }
+        troubles.keySet().retainAll(ports);
+        for (int port : ports) {
+            String trouble = open(port);
+            if (trouble == null) {
+                if (troubles.remove(port) != null) {
+                    log.info("opened the port of a keyspace at last", "port", port);
+                }
+            } else if (!trouble.equals(troubles.put(port, trouble))) {
+                log.warn(
+                        "cannot open the port of a keyspace; will keep trying",
+                        "port",
+                        port,
+                        "error",
+                        trouble);
+            }
+        }
+        followed = troubles.isEmpty() ? Set.copyOf(ports) : null;
+        return troubles.isEmpty();
+    }
+
+    private @Nullable String open(int port) {
+        String trouble = hosts.isEmpty() ? "--listen-client-urls has only Unix sockets" : null;
+        for (ListenUrl host : hosts) {
+            ListenUrl url = at(host, port);
+            try {
+                if (!open.containsKey(url)) {
+                    open.put(url, opener.listen(url));
+                }
+            } catch (IOException e) {
+                trouble = String.valueOf(e.getMessage());
+            }
+        }
+        return trouble;
+    }
+
+    private void close(ListenUrl url) {
+        try {
+            Objects.requireNonNull(open.remove(url)).close();
+        } catch (Exception e) {
+            log.error("cannot close the port of a keyspace", e, "port", url.port());
+        }
+    }
+
+    /** Why a port could not be opened; otherwise null. This does not block. */
+    @Nullable String trouble(int port) {
+        return troubles.get(port);
+    }
+}

@@ -1,0 +1,86 @@
+package dev.plinth.keyspaces.routing;
+
+import dev.plinth.server.observability.SafeText;
+import io.grpc.Status;
+import java.util.Locale;
+
+/** Why no store serves a connection. */
+public enum Refusal {
+    /** Nothing has its server name or its port. */
+    UNKNOWN_NAME,
+    /** Its certificate gives no access to the keyspace that it has chosen. */
+    NOT_ENTITLED,
+    /** It has chosen no keyspace, and the main store does not list its certificate. */
+    NOT_LISTED_FOR_MAIN,
+    /** Several keyspaces list its certificate, and nothing else chooses. */
+    AMBIGUOUS,
+    /** Its port or name has just moved, or this member has missed changes of the catalog. */
+    UNCONFIRMED,
+    CREATING,
+    DELETED,
+    /** No member runs the keyspace. */
+    NOT_RUNNING,
+    /** Another member may run it. */
+    NOT_RUNNING_HERE,
+    /** The store has used up its share of this member's connections. */
+    TOO_MANY_CONNECTIONS;
+
+    /** For the log and the metrics. */
+    public String label() {
+        return name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+
+    /**
+     * Whether another member may serve the client. gRPC clients keep sending to a member that
+     * responds with errors, and avoid only one that closes the connection.
+     */
+    boolean sendsElsewhere() {
+        return this == UNCONFIRMED || this == NOT_RUNNING_HERE || this == TOO_MANY_CONNECTIONS;
+    }
+
+    /** A stranger gets the same text for a name that exists as for one that does not. */
+    Status status(ClientInfo clientInfo) {
+        return switch (this) {
+            case UNKNOWN_NAME, NOT_ENTITLED, NOT_LISTED_FOR_MAIN ->
+                    denied(
+                            "no keyspace here accepts a connection with "
+                                    + named("server name", clientInfo.serverName())
+                                    + " and "
+                                    + (clientInfo.clientName().isEmpty()
+                                            ? "no client certificate with a common name"
+                                            : named(
+                                                    "client certificate",
+                                                    clientInfo.clientName())));
+            case AMBIGUOUS ->
+                    denied(
+                            "several keyspaces accept the "
+                                    + named("client certificate", clientInfo.clientName())
+                                    + "; choose one by its port or server name");
+            case UNCONFIRMED ->
+                    unavailable("the members have yet to agree where this address leads");
+            case CREATING -> unavailable("this keyspace is still being created");
+            case DELETED -> unavailable("this keyspace has been deleted");
+            case NOT_RUNNING -> unavailable("this keyspace does not run");
+            case NOT_RUNNING_HERE -> unavailable("this keyspace does not run on this member");
+            case TOO_MANY_CONNECTIONS ->
+                    unavailable("this keyspace has too many connections to this member");
+        };
+    }
+
+    private static String named(String kind, String name) {
+        return name.isEmpty() ? "no " + kind : kind + " \"" + SafeText.of(shortened(name)) + "\"";
+    }
+
+    /** A client can send a name of 64 KiB. No valid one is longer than this. */
+    static String shortened(String name) {
+        return name.substring(0, Math.min(name.length(), 255));
+    }
+
+    private static Status denied(String text) {
+        return Status.PERMISSION_DENIED.withDescription("etcdserver: plinth: " + text);
+    }
+
+    private static Status unavailable(String text) {
+        return Status.UNAVAILABLE.withDescription("etcdserver: plinth: " + text);
+    }
+}

@@ -1,0 +1,101 @@
+package dev.plinth.keyspaces.routing;
+
+import dev.plinth.server.clients.http.DispatchedHttp;
+import dev.plinth.server.clients.http.Exchange;
+import dev.plinth.server.clients.http.HttpConnection;
+import dev.plinth.server.clients.http.HttpResponder;
+import dev.plinth.server.clients.listener.Destination;
+import dev.plinth.server.clients.serving.StoreServices;
+import dev.plinth.server.clients.status.HttpRoute;
+import dev.plinth.server.clients.status.StatusEndpoints;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.Meter;
+import dev.plinth.server.rpc.MethodTable;
+import dev.plinth.server.rpc.ServedMethod;
+import dev.plinth.server.tls.RemoteIdentity;
+import io.grpc.Status;
+import io.grpc.health.v1.HealthGrpc;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.QueryStringDecoder;
+import java.util.List;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/** Responds to each request of a refused connection with the reason. */
+final class RefusingServices implements DispatchedHttp {
+    /** A health check has one short field. */
+    private static final int MESSAGE_BYTES_MAX = 1 << 10;
+
+    private final Status status;
+    private final @Nullable StatusEndpoints probes;
+    private final Runnable report;
+
+    private RefusingServices(Status status, @Nullable StatusEndpoints probes, Runnable report) {
+        this.status = status;
+        this.probes = probes;
+        this.report = report;
+    }
+
+    /**
+     * A client that merely lacks a certificate for the main store may still probe the member.
+     * Otherwise the first client name would make an orchestrator restart all members.
+     *
+     * @param main null while the main store is not served. Calls then end with the connection
+     * @param report runs at least once, unless the client only probes
+     */
+    static Destination of(
+            ClientInfo clientInfo, Refusal why, @Nullable StoreServices main, Runnable report) {
+        Status status = why.status(clientInfo);
+        boolean mayProbe = why == Refusal.NOT_LISTED_FOR_MAIN;
+        if (!mayProbe) {
+            report.run();
+        }
+        if (main == null || why.sendsElsewhere()) {
+            return new Destination(null, new RefusingServices(status, null, report));
+        }
+        Call.Handler refusal =
+                call -> {
+                    report.run();
+                    call.close(status);
+                    return Call.Listener.NONE;
+                };
+        List<ServedMethod> methods =
+                main.methods().stream()
+                        .map(method ->
+                                mayProbe && isProbe(method)
+                                        ? method
+                                        : new ServedMethod(method.descriptor(), refusal))
+                        .toList();
+        return new Destination(
+                new MethodTable(methods, _ -> Meter.NONE, MESSAGE_BYTES_MAX),
+                new RefusingServices(status, mayProbe ? main.endpoints() : null, report));
+    }
+
+    private static boolean isProbe(ServedMethod method) {
+        return method.descriptor().equals(HealthGrpc.getCheckMethod());
+    }
+
+    @Override
+    public Exchange dispatch(
+            HttpRequest request,
+            HttpResponder response,
+            Executor loop,
+            @Nullable RemoteIdentity identity) {
+        QueryStringDecoder uri = new QueryStringDecoder(request.uri());
+        HttpRoute route = HttpRoute.of(uri.path());
+        if (probes == null
+                || route == null
+                || !route.isProbe()
+                || !probes.handle(request.method(), uri, request.headers(), response)) {
+            report.run();
+            HttpConnection.refuse(
+                    response,
+                    status.getCode() == Status.Code.UNAVAILABLE
+                            ? HttpResponseStatus.SERVICE_UNAVAILABLE
+                            : HttpResponseStatus.FORBIDDEN,
+                    status.getDescription() + "\n");
+        }
+        return HttpConnection.IgnoredBody.INSTANCE;
+    }
+}

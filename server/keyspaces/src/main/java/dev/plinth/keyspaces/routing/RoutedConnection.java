@@ -1,0 +1,24 @@
+package dev.plinth.keyspaces.routing;
+
+import dev.plinth.keyspaces.replica.Replica;
+
+/**
+ * A connection, as the {@link ConnectionRouter} sees it. It is served or refused at most once. Any
+ * thread calls these methods, and {@link #cut} may overtake the others.
+ */
+public interface RoutedConnection {
+    void serveMain();
+
+    void serve(Replica replica);
+
+    void refuse(ClientInfo clientInfo, Refusal why);
+
+    /**
+     * Its keyspace may be ready in a moment. It calls {@link ConnectionRouter#giveUp} after a
+     * while, and may be told to wait again.
+     */
+    void await();
+
+    /** Closes it without a word. */
+    void cut();
+}

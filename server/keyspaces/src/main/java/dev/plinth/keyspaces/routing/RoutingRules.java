@@ -1,0 +1,217 @@
+package dev.plinth.keyspaces.routing;
+
+import dev.plinth.keyspaces.catalog.Address;
+import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.ClientRoute;
+import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.catalog.Keyspace.State;
+import dev.plinth.server.config.ListenUrl;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses the store for a connection, by one catalog. Immutable.
+ *
+ * <p>A keyspace's own port chooses it. On the member's ports the server name chooses, and otherwise
+ * the certificate. Then the certificate must give access. A name that nothing has leads nowhere.
+ */
+public final class RoutingRules {
+    private static final Comparator<Keyspace> BY_STATE =
+            Comparator.comparingInt(RoutingRules::rank);
+
+    private final Map<Integer, Keyspace> byPort = new HashMap<>();
+    private final Map<String, Keyspace> byServerName = new HashMap<>();
+    private final Map<String, List<Keyspace>> byClientName = new HashMap<>();
+    private final Set<String> mainServerNames = new HashSet<>();
+    private final Set<String> mainClientNames;
+    private final Set<String> retiredClientNames;
+    private final Set<String> retiredServerNames;
+    private final Set<String> fences;
+    private final Set<Integer> ports;
+    private final boolean knowsServerNames;
+    private final boolean guardsMain;
+
+    /**
+     * @param memberUrls the client URLs of the members, whose hosts lead to the main store
+     */
+    public RoutingRules(Catalog catalog, Collection<String> memberUrls) {
+        Set<String> liveNames = new HashSet<>();
+        // An address belongs to the active keyspace, even if its predecessor or successor has it.
+        for (Keyspace each : catalog.keyspaces().stream().sorted(BY_STATE).toList()) {
+            Address address = each.address();
+            if (address.port() != 0) {
+                byPort.putIfAbsent(address.port(), each);
+            }
+            address.serverNames()
+                    .forEach(name -> byServerName.putIfAbsent(ClientInfo.normal(name), each));
+            boolean isCurrent =
+                    each.state() == State.DELETED
+                            ? !liveNames.contains(each.name())
+                            : liveNames.add(each.name());
+            if (isCurrent) {
+                for (String name : Set.copyOf(address.clientNames())) {
+                    byClientName.computeIfAbsent(name, _ -> new ArrayList<>()).add(each);
+                }
+            }
+        }
+        ports =
+                byPort.values().stream()
+                        .filter(each -> each.state() != State.DELETED)
+                        .map(each -> each.address().port())
+                        .collect(Collectors.toUnmodifiableSet());
+        guardsMain = catalog.access().guardsMain();
+        knowsServerNames = !byServerName.isEmpty() || !catalog.retired().serverNames().isEmpty();
+        byServerName.remove("");
+        mainClientNames = Set.copyOf(catalog.main().clientNames());
+        retiredClientNames = Set.copyOf(catalog.retired().clientNames());
+        retiredServerNames = Set.copyOf(catalog.retired().serverNames());
+        fences = catalog.fences().keySet();
+        mainServerNames.add("localhost");
+        memberUrls.forEach(url -> mainServerNames.add(ClientInfo.normal(hostOf(url))));
+        mainServerNames.removeAll(retiredServerNames);
+        catalog.main().serverNames().forEach(name -> mainServerNames.add(ClientInfo.normal(name)));
+        mainServerNames.add("");
+    }
+
+    private static int rank(Keyspace keyspace) {
+        return switch (keyspace.state()) {
+            case ACTIVE -> 0;
+            case CREATING -> 1;
+            case DELETED -> 2;
+        };
+    }
+
+    /** The server name that etcd's client sends for a URL; empty if it is no URL. */
+    private static String hostOf(String url) {
+        try {
+            ListenUrl parsed = ListenUrl.parse(url);
+            String host = parsed.host();
+            return parsed.isUnix()
+                    ? host.substring(host.lastIndexOf('/') + 1).replaceFirst(":\\d+$", "")
+                    : host;
+        } catch (IllegalArgumentException _) {
+            return "";
+        }
+    }
+
+    public RoutingDecision choose(ClientInfo clientInfo) {
+        String client = clientInfo.clientName();
+        if (clientInfo.port() != 0) {
+            return enter(byPort.get(clientInfo.port()), client);
+        }
+        if (clientInfo.isPlainSocket()) {
+            // The file's permissions guard it. It is the way back in for a locked-out operator.
+            return RoutingDecision.MAIN;
+        }
+        Keyspace named = byServerName.get(clientInfo.serverName());
+        if (named != null
+                || (knowsServerNames && !mainServerNames.contains(clientInfo.serverName()))) {
+            return enter(named, client);
+        }
+        if (mainClientNames.contains(client)) {
+            return RoutingDecision.MAIN;
+        }
+        List<Keyspace> listing = byClientName.get(client);
+        if (listing != null) {
+            return oneOf(listing);
+        }
+        if (retiredClientNames.contains(client)) {
+            return new RoutingDecision.Refused(Refusal.NOT_ENTITLED);
+        }
+        return guardsMain
+                ? new RoutingDecision.Refused(Refusal.NOT_LISTED_FOR_MAIN)
+                : RoutingDecision.MAIN;
+    }
+
+    /** Whether it has chosen by something that not all members may lead to the same store yet. */
+    boolean isHeld(ClientInfo clientInfo) {
+        if (clientInfo.port() != 0) {
+            return isHeld(ClientRoute.Kind.PORT, Integer.toString(clientInfo.port()));
+        }
+        return isHeld(ClientRoute.Kind.SERVER_NAME, clientInfo.serverName())
+                || (!byServerName.containsKey(clientInfo.serverName())
+                        && isHeld(ClientRoute.Kind.CLIENT_NAME, clientInfo.clientName()));
+    }
+
+    private boolean isHeld(ClientRoute.Kind kind, String name) {
+        return fences.contains(new ClientRoute(kind, name).key());
+    }
+
+    /** Whether it has a name that only a complete catalog can tell from those of keyspaces. */
+    boolean mayBeTenant(ClientInfo clientInfo) {
+        return !(clientInfo.serverName().isEmpty() && clientInfo.clientName().isEmpty())
+                && !mainClientNames.contains(clientInfo.clientName());
+    }
+
+    /**
+     * Whether a request's host would have led its connection elsewhere. Only the names of keyspaces
+     * count, because a client may dial a member or a balancer, and give TLS a keyspace's name.
+     *
+     * @param isBrowser a browser never does that
+     */
+    boolean isMisdirected(ClientInfo clientInfo, String host, boolean isBrowser) {
+        ClientInfo meant =
+                new ClientInfo(0, host, clientInfo.clientName(), clientInfo.isPlainSocket());
+        String name = meant.serverName();
+        boolean isOfKeyspace =
+                byServerName.containsKey(name)
+                        || (retiredServerNames.contains(name) && !mainServerNames.contains(name));
+        return (isOfKeyspace || isBrowser) && !choose(meant).equals(choose(clientInfo));
+    }
+
+    /** Whether the main store admits only the client names that it lists. */
+    boolean guardsMain() {
+        return guardsMain;
+    }
+
+    private RoutingDecision enter(@Nullable Keyspace keyspace, String client) {
+        if (keyspace == null) {
+            return new RoutingDecision.Refused(Refusal.UNKNOWN_NAME);
+        }
+        return admits(keyspace, client)
+                ? new RoutingDecision.To(keyspace)
+                : new RoutingDecision.Refused(Refusal.NOT_ENTITLED);
+    }
+
+    /** Whether a certificate gives access to a keyspace, once its connection has chosen that. */
+    public boolean admits(Keyspace keyspace, String clientName) {
+        List<String> listed = keyspace.address().clientNames();
+        return listed.isEmpty() ? !isTenant(clientName) : listed.contains(clientName);
+    }
+
+    /**
+     * A keyspace without a port or server name goes first, since nothing else leads to it. It does
+     * so even when it is deleted, or its clients would move on to their other keyspace.
+     */
+    private static RoutingDecision oneOf(List<Keyspace> listing) {
+        List<Keyspace> unaddressed =
+                listing.stream()
+                        .filter(each ->
+                                each.address().port() == 0
+                                        && each.address().serverNames().isEmpty())
+                        .toList();
+        List<Keyspace> candidates = unaddressed.isEmpty() ? listing : unaddressed;
+        return candidates.size() > 1 && candidates.get(1).state() != State.DELETED
+                ? new RoutingDecision.Refused(Refusal.AMBIGUOUS)
+                : new RoutingDecision.To(candidates.getFirst());
+    }
+
+    /** Whether a certificate is, or was, that of a keyspace, and is not also the main store's. */
+    public boolean isTenant(String clientName) {
+        return (byClientName.containsKey(clientName) || retiredClientNames.contains(clientName))
+                && !mainClientNames.contains(clientName);
+    }
+
+    /** The ports to listen on. A deleted keyspace frees its port. */
+    Set<Integer> ports() {
+        return ports;
+    }
+}

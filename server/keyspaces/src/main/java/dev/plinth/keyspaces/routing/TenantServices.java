@@ -1,0 +1,61 @@
+package dev.plinth.keyspaces.routing;
+
+import dev.plinth.keyspaces.replica.Replica;
+import dev.plinth.server.boot.extension.ClientPorts;
+import dev.plinth.server.clients.serving.StoreServices;
+import dev.plinth.server.lifecycle.StartException;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A replica's services for its clients. They are built at their first use, and have timers only
+ * while a client is connected. Thread-safe.
+ */
+final class TenantServices {
+    private final Replica replica;
+    private final ClientPorts ports;
+    private @Nullable StoreServices services;
+    private @Nullable Runnable stopTimers;
+    private int connections;
+
+    TenantServices(Replica replica, ClientPorts ports) {
+        this.replica = replica;
+        this.ports = ports;
+    }
+
+    boolean areOf(@Nullable Replica other) {
+        return replica.equals(other);
+    }
+
+    synchronized StoreServices get() throws StartException {
+        if (services == null) {
+            services =
+                    ports.servicesOf(
+                            new StoreServices.Store(
+                                    replica.services(),
+                                    replica.watchdog(),
+                                    replica.addedCalls(),
+                                    Map.of(),
+                                    TenantMethods::guard));
+        }
+        return services;
+    }
+
+    /** Unless this throws, {@link #disconnected} must follow. */
+    synchronized StoreServices connected() throws StartException {
+        StoreServices built = get();
+        if (connections == 0) {
+            stopTimers = built.startTimers();
+        }
+        connections++;
+        return built;
+    }
+
+    synchronized void disconnected() {
+        connections--;
+        if (connections == 0 && stopTimers != null) {
+            stopTimers.run();
+            stopTimers = null;
+        }
+    }
+}

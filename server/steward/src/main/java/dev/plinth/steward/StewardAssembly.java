@@ -1,0 +1,324 @@
+package dev.plinth.steward;
+
+import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.boot.extension.StartPlan;
+import dev.plinth.server.boot.formation.NewCluster;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.config.StewardConfig;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.MarkFile;
+import dev.plinth.server.state.storage.RejoinMark;
+import dev.plinth.steward.autopilot.Autopilot;
+import dev.plinth.steward.autopilot.AutopilotInterval;
+import dev.plinth.steward.autopilot.AutopilotOverview;
+import dev.plinth.steward.repair.FoundDamage;
+import dev.plinth.steward.repair.Rejoin;
+import dev.plinth.steward.repair.Repairs;
+import dev.plinth.steward.repair.ReplicaRepair;
+import dev.plinth.steward.repair.Scrub;
+import dev.plinth.steward.rules.BackoffReconciler;
+import dev.plinth.steward.rules.DiskTurns;
+import dev.plinth.steward.rules.Joiner;
+import dev.plinth.steward.rules.Reconciler;
+import dev.plinth.steward.statefulset.Pod;
+import dev.plinth.steward.statefulset.PodJoiner;
+import dev.plinth.steward.statefulset.PodShutdownGuard;
+import dev.plinth.steward.statefulset.StatefulSetReconciler;
+import dev.plinth.steward.survey.LocalState;
+import dev.plinth.steward.survey.Peers;
+import dev.plinth.steward.survey.Report;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Puts the steward's parts together, for each member that a process runs, one after the other. It
+ * has neither sockets nor threads. The starting thread calls the methods in their order here.
+ */
+public final class StewardAssembly {
+    private static final long TURN_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final int TURNS_PER_INTERVAL = 5;
+
+    /** The autopilot asks again after one interval. */
+    private static final int RESERVED_INTERVALS = 3;
+
+    /** What the steward needs of a running member, beside its files and loops. */
+    public interface Host extends Pod.Ends {
+        PeerTransport transport();
+
+        ClusterCalls cluster();
+
+        /** Runs work that takes long. */
+        Executor computations();
+
+        /** Defragments the database, and blocks meanwhile. */
+        void defragment(long patienceNanos) throws RefusedException;
+    }
+
+    /**
+     * What runs beside one member.
+     *
+     * @param steward has no reconciler if no flag asks for one, and then needs no turns
+     * @param scrub null without {@code --auto-repair}
+     * @param shutdownGuard null unless this is a pod
+     */
+    public record Components(
+            Steward steward,
+            StewardRoutes routes,
+            AutopilotOverview overview,
+            @Nullable Scrub scrub,
+            @Nullable PodShutdownGuard shutdownGuard) {}
+
+    private final ServerConfig config;
+    private final @Nullable Pod pod;
+    private final Clock clock;
+    private final RandomGenerator random;
+    private final Log log;
+    private final DiskTurns maintenance;
+    private final DiskTurns scrubs;
+
+    private volatile @Nullable OpenedMember main;
+    private volatile int repairAttempts;
+    private volatile boolean isRemoved;
+
+    /** Whether this process has asked for a repair of the member that it runs. */
+    private volatile boolean hasAskedForRepair;
+
+    /**
+     * @param pod null without {@code --stateful-set}
+     * @param random must not repeat itself in another process
+     */
+    public StewardAssembly(
+            ServerConfig config, @Nullable Pod pod, Clock clock, RandomGenerator random, Log log) {
+        this.config = config;
+        this.pod = pod;
+        this.clock = clock;
+        this.random = random;
+        this.log = log;
+        this.maintenance =
+                new DiskTurns(clock, RESERVED_INTERVALS * config.steward().intervalNanos());
+        this.scrubs = new DiskTurns(clock, 0);
+    }
+
+    /**
+     * How the process gets its next member; null if it starts with the files that it has.
+     *
+     * @param damage why the files could not be opened; null if nobody has tried
+     */
+    public @Nullable Joiner joiner(Disk disk, DataDir dir, Peers peers, @Nullable String damage)
+            throws StartException, IOException {
+        boolean wasRemoved = isRemoved;
+        isRemoved = false;
+        if (pod != null && pod.needsToJoin(dir)) {
+            hasAskedForRepair = false;
+            return new PodJoiner(pod, peers, disk, dir, clock, random);
+        }
+        if (!config.steward().repairsItself()) {
+            return null;
+        }
+        MarkFile mark = MarkFile.ofDamage(disk, dir);
+        boolean hasBegun = new RejoinMark(disk, dir).isSet();
+        String reason = damage;
+        StartPlan ifRefused = null;
+        if (reason == null && !dir.hasWal() && hasBegun) {
+            reason = "an earlier repair did not end";
+        } else if (reason == null && dir.hasWal() && mark.isSet()) {
+            reason = mark.text();
+            // The last member could still work with these files, unless some are moved aside.
+            ifRefused = hasBegun || wasRemoved ? null : usualPlan();
+        } else if (reason == null && wasRemoved) {
+            // A clean scrub has cleared the mark since.
+            reason = "an earlier request for a repair has removed this member";
+        }
+        repairAttempts = reason == null ? 0 : repairAttempts + 1;
+        hasAskedForRepair |= reason != null;
+        if (reason == null) {
+            return null;
+        }
+        List<String> others = pod == null ? NewCluster.otherUrls(config) : pod.otherUrls();
+        return new Rejoin(
+                new Rejoin.Cause(reason, ifRefused, wasRemoved),
+                others,
+                peers,
+                config,
+                disk,
+                dir,
+                clock,
+                random,
+                log);
+    }
+
+    /** The routes of a process that has no member yet. */
+    public StewardRoutes routes(Joiner joiner) {
+        return new StewardRoutes(joiner::report, podUrl(), null);
+    }
+
+    /** The plan of a start with the files that the process has. */
+    public StartPlan usualPlan() {
+        return new StartPlan(null, pod != null && pod.isRecovering());
+    }
+
+    /** Call this when the member's files are open, and before it talks to others. */
+    public void opened(OpenedMember member) throws StartException, IOException {
+        main = member;
+        if (pod != null) {
+            pod.opened(member.around().disk(), member.around().dir(), member.membership());
+        }
+    }
+
+    /** Creates what runs beside a member. */
+    public Components components(OpenedMember member, Host host, Peers peers) throws IOException {
+        Surroundings around = member.around();
+        StewardConfig settings = config.steward();
+        FoundDamage damage = new FoundDamage(MarkFile.ofDamage(around.disk(), around.dir()), log);
+        RejoinMark mark = new RejoinMark(around.disk(), around.dir());
+        Controls controls = new MemberControls(member, host, damage, () -> false);
+        AutopilotInterval pace = new AutopilotInterval(settings.intervalNanos());
+
+        Autopilot autopilot =
+                settings.hasAutopilot()
+                        ? new Autopilot(
+                                pace,
+                                settings.leaderPriority(),
+                                settings.becomesVoter(),
+                                around.metrics(),
+                                log)
+                        : null;
+        hasAskedForRepair &= !mark.isSet();
+        if (autopilot != null && mark.isSet()) {
+            autopilot.repaired();
+        }
+        repairAttempts = damage.text() == null ? 0 : repairAttempts;
+        Repairs repairs =
+                config.steward().repairsItself() || mark.isSet()
+                        ? new Repairs(
+                                config,
+                                controls::look,
+                                controls::probe,
+                                controls::confirmQuorum,
+                                id -> controls.dependents().isLeaving(id),
+                                damage,
+                                mark,
+                                MarkFile.ofOwedRepairs(around.disk(), around.dir()),
+                                repairAttempts,
+                                log)
+                        : null;
+        PodShutdownGuard shutdownGuard = pod == null ? null : new PodShutdownGuard(pod);
+        List<Reconciler> reconcilers =
+                Stream.of(
+                                shutdownGuard,
+                                repairs,
+                                pod == null ? null : new StatefulSetReconciler(pod, host),
+                                autopilot == null
+                                        ? null
+                                        : inTurns(autopilot, maintenance.ofMainStore(), member))
+                        .filter(Objects::nonNull)
+                        .toList();
+
+        Steward steward = steward(controls, peers, reconcilers);
+        Supplier<Report> reports = reports(controls, steward, autopilot);
+        return new Components(
+                steward,
+                new StewardRoutes(reports, podUrl(), repairs),
+                new AutopilotOverview(controls::look, reports, peers),
+                config.steward().repairsItself() ? new Scrub(member, damage) : null,
+                shutdownGuard);
+    }
+
+    /** Creates what runs beside the replica of a keyspace. Any thread, after {@link #opened}. */
+    public KeyspaceSteward staffOfKeyspace(OpenedMember replica, Host host, Peers peers)
+            throws IOException {
+        Surroundings around = replica.around();
+        StewardConfig settings = config.steward();
+        OpenedMember member = Objects.requireNonNull(main);
+        FoundDamage damage =
+                new FoundDamage(MarkFile.ofDamage(around.disk(), around.dir()), around.log());
+        Controls controls =
+                new MemberControls(
+                        replica,
+                        host,
+                        damage,
+                        () -> member.alarms().autopilotPausedSince() != null);
+        long intervalNanos = settings.intervalNanos();
+        List<BackoffReconciler> reconcilers = new ArrayList<>();
+        Scrub scrub = null;
+        if (settings.repairsItself()) {
+            scrub = new Scrub(replica, damage, scrubs.ofKeyspace());
+            reconcilers.add(
+                    new BackoffReconciler(new ReplicaRepair(damage, around.log()), intervalNanos));
+        }
+        Autopilot autopilot = null;
+        if (settings.hasAutopilot()) {
+            autopilot =
+                    Autopilot.ofKeyspace(
+                            new AutopilotInterval(intervalNanos), around.metrics(), around.log());
+            reconcilers.add(
+                    new BackoffReconciler(
+                            inTurns(autopilot, maintenance.ofKeyspace(), replica), intervalNanos));
+        }
+        Steward steward = steward(controls, peers, List.copyOf(reconcilers));
+        Supplier<Report> reports = reports(controls, steward, autopilot);
+        AutopilotOverview overview = new AutopilotOverview(controls::look, reports, peers);
+        return new KeyspaceSteward(
+                new Components(
+                        steward, new StewardRoutes(reports, null, null), overview, scrub, null),
+                reconcilers,
+                intervalNanos);
+    }
+
+    private static Reconciler inTurns(
+            Reconciler reconciler, DiskTurns.Turn turn, OpenedMember store) {
+        store.parts().onClose("turn for chores", turn::leave);
+        return turn.around(reconciler);
+    }
+
+    private Steward steward(Controls controls, Peers peers, List<Reconciler> reconcilers) {
+        Steward.Times times =
+                new Steward.Times(
+                        Math.min(
+                                TURN_NANOS_MAX,
+                                config.steward().intervalNanos() / TURNS_PER_INTERVAL),
+                        TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis()),
+                        config.raft().requestTimeoutNanos());
+        return new Steward(controls, peers, reconcilers, times, clock);
+    }
+
+    private static Supplier<Report> reports(
+            Controls controls, Steward steward, @Nullable Autopilot autopilot) {
+        return () -> {
+            LocalState here = controls.look();
+            return here.own()
+                    .with(steward.flags(), autopilot == null ? null : autopilot.report(here))
+                    .telling(here.storedIndexes(), steward.waits());
+        };
+    }
+
+    /** The cluster has removed the member. Returns whether the process waits for another one. */
+    public boolean removed() {
+        if (pod != null) {
+            pod.removed();
+        }
+        // A request for a repair may take effect after the member has given up on it.
+        isRemoved = hasAskedForRepair;
+        return pod != null || isRemoved;
+    }
+
+    private @Nullable String podUrl() {
+        return pod == null ? null : pod.url();
+    }
+}

@@ -1,0 +1,91 @@
+package dev.plinth.steward;
+
+import com.google.gson.JsonObject;
+import dev.plinth.server.replication.peer.endpoints.PeerRoute;
+import dev.plinth.steward.repair.Rejoin;
+import dev.plinth.steward.repair.Repairs;
+import dev.plinth.steward.survey.Peers;
+import dev.plinth.steward.survey.Report;
+import dev.plinth.steward.survey.ReportJson;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The steward's routes on the peer port. Any thread.
+ *
+ * <pre>
+ *  GET  /plinth/state            the report
+ *  POST /plinth/members/rejoin   {"peerURLs": [...]}; returns the members, including the new one
+ *                                {"listOnly":true}; returns the members after a linearizable read
+ *
+ *  For members of release 0.3.0:
+ *  GET  /plinth/autopilot, /plinth/pod   the same report
+ *  GET  /plinth/members/repair           "rejoin" from a damaged member
+ *  POST /plinth/members/vote/ID          the leader makes a repaired learner a voter
+ * </pre>
+ *
+ * <p>Anyone may call them. A POST only makes the steward look: it acts on what the affected member
+ * reports at its own peer URLs. That works without TLS, and needs no secret that a damaged disk
+ * could lose.
+ *
+ * @param podUrl null unless this is a pod of a StatefulSet
+ * @param repairs null without {@code --auto-repair}, and while there is no member
+ */
+public record StewardRoutes(
+        Supplier<Report> reports, @Nullable String podUrl, @Nullable Repairs repairs) {
+    static final Set<PeerRoute> ALL =
+            Set.of(
+                    PeerRoute.STATE,
+                    PeerRoute.REJOIN,
+                    PeerRoute.AUTOPILOT,
+                    PeerRoute.POD,
+                    PeerRoute.REPAIR,
+                    PeerRoute.VOTE);
+
+    public CompletableFuture<Peers.Response> respond(PeerRoute route, String path, String body) {
+        if (repairs != null && route == PeerRoute.REJOIN) {
+            return repairs.askForRejoin(body);
+        }
+        if (repairs != null && route == PeerRoute.VOTE) {
+            return repairs.askForVote(path.substring(path.lastIndexOf('/') + 1));
+        }
+        return CompletableFuture.completedFuture(show(route, reports.get()));
+    }
+
+    private Peers.Response show(PeerRoute route, Report report) {
+        JsonObject json = ReportJson.write(report, podUrl);
+        return switch (report) {
+            case Report _ when route == PeerRoute.STATE -> ok(json);
+            // On the pods' route, a wanted id says that the former member is gone for good.
+            case Report.Damaged _ when route == PeerRoute.REPAIR ->
+                    new Peers.Response(200, ReportJson.REJOIN);
+            case Report _ when route == PeerRoute.POD && !(report instanceof Report.Damaged) ->
+                    ok(json);
+            case Report.Running _ when route == PeerRoute.AUTOPILOT -> {
+                // Release 0.3.0 reads at most 4 KiB here.
+                json.remove("members");
+                json.remove("removed");
+                json.remove("stored");
+                json.remove("waits");
+                yield ok(json);
+            }
+            default -> refusal(report);
+        };
+    }
+
+    private static Peers.Response ok(JsonObject json) {
+        return new Peers.Response(200, json.toString());
+    }
+
+    /** The response to a request that a process in this state cannot serve. */
+    static Peers.Response refusal(Report report) {
+        return switch (report) {
+            case Report.Waiting _ -> new Peers.Response(503, "this pod is not a member yet");
+            case Report.Damaged _ -> new Peers.Response(503, Rejoin.REFUSAL);
+            case Report.Running _, Report.Foreign _ ->
+                    new Peers.Response(404, "this member needs no repair");
+        };
+    }
+}

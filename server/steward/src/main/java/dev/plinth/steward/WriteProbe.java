@@ -1,0 +1,32 @@
+package dev.plinth.steward;
+
+import dev.plinth.steward.rules.Step;
+import dev.plinth.steward.survey.LocalState;
+import dev.plinth.steward.survey.Survey;
+
+/**
+ * The question who can store an entry now, between the two surveys before a step.
+ *
+ * @param index did not exist in the first survey, so whoever has it has stored something since
+ * @param committedIndex what was committed in the first survey
+ * @param until how long the members have to store the entry, in the steward's time
+ */
+record WriteProbe(long index, long committedIndex, long until) {
+    /** Plans the probe that follows a survey. */
+    static WriteProbe after(Survey first, long until) {
+        return new WriteProbe(first.nextIndex(), first.committedIndex(), until);
+    }
+
+    /**
+     * What a member must have stored to count for a step.
+     *
+     * <p>A member that a damaged page has stalled may be unable to get an entry into the log. If it
+     * still lacks what was committed before, it is in no quorum, and its own end costs nothing.
+     */
+    long required(Step step, LocalState here, long now) {
+        boolean isOwnEnd = step instanceof Step.Restart || step instanceof Step.Stop;
+        boolean isInNoQuorum =
+                here.storedIndexes().getOrDefault(here.selfId(), 0L) < committedIndex;
+        return isOwnEnd && isInNoQuorum && now >= until ? committedIndex : index;
+    }
+}

@@ -1,0 +1,199 @@
+package dev.plinth.steward.autopilot;
+
+import dev.plinth.server.observability.Counter;
+import dev.plinth.server.observability.Gauge;
+import dev.plinth.server.observability.Labeled;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.Metrics;
+import dev.plinth.steward.survey.AutopilotStatus;
+import dev.plinth.text.GoDuration;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+
+/** Logs and counts what the autopilot does. One thread. */
+final class AutopilotLog {
+    private static final String HOLDS_BACK = "autopilot holds back";
+
+    /** The notes are part of a report, whose size is limited. */
+    private static final int NOTE_LENGTH_MAX = 200;
+
+    private final Log log;
+    private final String quota;
+    private final Labeled<Counter> actions;
+    private final Labeled<Counter> failures;
+    private final Counter warnings;
+    private final Gauge waiting;
+    private final Gauge paused;
+    private final Labeled<Gauge> heldBack;
+
+    private record Held(String reason, boolean isUnhealthy) {}
+
+    /** A reason is only logged when it changes. */
+    private final Map<Action, Held> held = new EnumMap<>(Action.class);
+
+    private boolean isPaused;
+    private String latest = "";
+    private volatile List<String> notes = List.of();
+
+    /**
+     * @param quota what an operator raises to get more room
+     */
+    AutopilotLog(Metrics metrics, Log log, String quota) {
+        this.quota = quota;
+        this.log = log;
+        actions =
+                metrics.counters(
+                        "plinth_autopilot_actions_total",
+                        "Actions that this member's autopilot has completed.",
+                        "action");
+        failures =
+                metrics.counters(
+                        "plinth_autopilot_failures_total",
+                        "Actions of this member's autopilot that have failed.",
+                        "action");
+        warnings =
+                metrics.counter(
+                        "plinth_autopilot_quota_warnings_total",
+                        "Warnings that the data is close to the quota.");
+        waiting =
+                metrics.gauge(
+                        "plinth_autopilot_waiting",
+                        "1 if the autopilot holds back an action because the cluster is not"
+                                + " healthy.");
+        paused = metrics.gauge("plinth_autopilot_paused", "1 if the autopilot is paused.");
+        heldBack =
+                metrics.gauges(
+                        "plinth_autopilot_held_back",
+                        "1 if an action is due and the autopilot holds it back, for any reason.",
+                        "action");
+        for (Action action : Action.values()) {
+            // A rate needs the series before its first event.
+            var _ = actions.with(action.word());
+            var _ = failures.with(action.word());
+            var _ = heldBack.with(action.word());
+        }
+    }
+
+    void began(MaintenanceTask.Act act) {
+        release(act.action());
+        setLatest("is at work on " + act.action().word() + ": " + act.reason());
+        log.info("autopilot acts", "action", act.action().word(), "reason", act.reason());
+    }
+
+    void completed(MaintenanceTask.Act act, String result, long nanos) {
+        // The result may contain keys, and anybody on the peer port can read the notes.
+        setLatest("last action: " + act.action().word());
+        actions.with(act.action().word()).increment();
+        Object[] fields = {
+            "action", act.action().word(), "result", result, "took", GoDuration.format(nanos)
+        };
+        if (act.action() == Action.LIST_PREFIXES) {
+            // Whoever sees the warning must also see this.
+            log.warn("autopilot has acted", fields);
+        } else {
+            log.info("autopilot has acted", fields);
+        }
+    }
+
+    void failed(MaintenanceTask.Act act, String error) {
+        setLatest("last action: " + act.action().word() + ", which failed: " + error);
+        failures.with(act.action().word()).increment();
+        log.warn("autopilot failed to act", "action", act.action().word(), "error", error);
+    }
+
+    /** The member has started from a repair, which has logged its own reason. */
+    void repaired() {
+        actions.with(Action.REPAIR.word()).increment();
+    }
+
+    /** The action is due, but the cluster is not healthy. */
+    void waits(Action action, String trouble) {
+        if (hold(action, new Held(trouble, true))) {
+            log.warn(
+                    "autopilot waits for a healthy cluster",
+                    "action",
+                    action.word(),
+                    "reason",
+                    trouble);
+        }
+    }
+
+    /** One of the action's own rules forbids it. */
+    void holdsBack(Action action, String reason) {
+        if (hold(action, new Held(reason, false))) {
+            log.warn(HOLDS_BACK, "action", action.word(), "reason", reason);
+        }
+    }
+
+    /** The same for a reason that is no cause for concern. */
+    void defers(Action action, String reason) {
+        if (hold(action, new Held(reason, false))) {
+            log.info(HOLDS_BACK, "action", action.word(), "reason", reason);
+        }
+    }
+
+    /** The action is no longer due, or begins. */
+    void release(Action action) {
+        if (held.remove(action) != null) {
+            publish();
+        }
+    }
+
+    /** Returns whether the reason is new. */
+    private boolean hold(Action action, Held why) {
+        boolean isNew = !why.equals(held.put(action, why));
+        if (isNew) {
+            publish();
+        }
+        return isNew;
+    }
+
+    void setPaused(boolean isPausedNow) {
+        if (isPausedNow != isPaused) {
+            isPaused = isPausedNow;
+            paused.set(isPaused ? 1 : 0);
+            log.info(isPaused ? "autopilot is paused" : "autopilot is resumed");
+        }
+    }
+
+    /** What this member does, has last done, and holds back. Any thread. */
+    List<String> notes() {
+        return notes;
+    }
+
+    private void setLatest(String note) {
+        latest = note;
+        publish();
+    }
+
+    private void publish() {
+        waiting.set(held.values().stream().anyMatch(Held::isUnhealthy) ? 1 : 0);
+        List<String> all = new ArrayList<>();
+        for (Action action : Action.values()) {
+            Held why = held.get(action);
+            heldBack.with(action.word()).set(why == null ? 0 : 1);
+            if (why != null) {
+                all.add(AutopilotStatus.HOLDS_BACK + action.word() + ": " + why.reason());
+            }
+        }
+        if (!latest.isEmpty()) {
+            all.add(latest);
+        }
+        notes =
+                all.stream()
+                        .map(note -> note.substring(0, Math.min(note.length(), NOTE_LENGTH_MAX)))
+                        .toList();
+    }
+
+    void closeToQuota(String reason) {
+        warnings.increment();
+        log.warn(
+                "the database is close to its quota",
+                "reason",
+                reason,
+                "remedy",
+                "delete keys or compact the history (plinth ctl du shows both), or raise " + quota);
+    }
+}

@@ -1,0 +1,62 @@
+package dev.plinth.steward.autopilot;
+
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.steward.survey.AutopilotStatus;
+import dev.plinth.steward.survey.LocalState;
+import dev.plinth.steward.survey.Peers;
+import dev.plinth.steward.survey.Report;
+import dev.plinth.steward.survey.Reports;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Collects the state of all autopilots, also at a member that has none itself. It needs no quorum.
+ * Any thread.
+ *
+ * @param own this member's report
+ */
+public record AutopilotOverview(Supplier<LocalState> situation, Supplier<Report> own, Peers peers) {
+
+    /** Asks all members. */
+    public CompletionStage<List<AutopilotStatus.Member>> members() {
+        LocalState here = situation.get();
+        return Reports.ask(peers, here.otherUrls())
+                .thenApply(reports ->
+                        here.members().stream()
+                                .sorted(Comparator.comparing(ClusterMember::name))
+                                .map(each ->
+                                        describe(
+                                                each,
+                                                each.id() == here.selfId()
+                                                        ? own.get()
+                                                        : reports.at(each.peerUrls())))
+                                .toList());
+    }
+
+    private static AutopilotStatus.Member describe(ClusterMember member, @Nullable Report report) {
+        String id = MemberIds.text(member.id());
+        AutopilotStatus.State state =
+                report instanceof Report.Foreign
+                        ? AutopilotStatus.State.OFF
+                        : AutopilotStatus.State.UNREACHABLE;
+        if (report instanceof Report.Running running && running.memberId() == member.id()) {
+            Report.Pilot pilot = running.pilot();
+            List<String> notes = new ArrayList<>();
+            running.waits().forEach(wait -> notes.add(AutopilotStatus.WAITS + wait));
+            if (pilot != null) {
+                notes.addAll(pilot.notes());
+            }
+            return new AutopilotStatus.Member(
+                    id,
+                    member.name(),
+                    pilot == null ? AutopilotStatus.State.OFF : pilot.state(),
+                    notes);
+        }
+        return new AutopilotStatus.Member(id, member.name(), state, List.of());
+    }
+}

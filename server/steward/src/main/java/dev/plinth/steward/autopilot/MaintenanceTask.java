@@ -1,0 +1,44 @@
+package dev.plinth.steward.autopilot;
+
+import dev.plinth.steward.rules.Step;
+import dev.plinth.steward.survey.LocalState;
+import dev.plinth.steward.survey.Survey;
+import org.jspecify.annotations.Nullable;
+
+/** Decides about one kind of action. It asks no one and reads no clock. One thread. */
+interface MaintenanceTask {
+    sealed interface Plan {}
+
+    /**
+     * There is something to do, but the maintenance task's own rules forbid it.
+     *
+     * @param reason for people. It is logged whenever it changes
+     */
+    record Blocked(String reason) implements Plan {}
+
+    /**
+     * Something to do.
+     *
+     * @param reason for the log
+     */
+    record Act(Action action, String reason, Step step) implements Plan {}
+
+    Action action();
+
+    /** Is called once per interval. Returns whether it is worth asking the other members. */
+    boolean observe(LocalState here, long now);
+
+    /** What to do if the cluster allows it; null for nothing. Changes nothing. */
+    @Nullable Plan plan(LocalState here, Survey survey, long now);
+
+    /** Whether the last plan still stands although {@link #observe} has returned false. */
+    default boolean keepsPlan(LocalState here) {
+        return false;
+    }
+
+    /** The last planned step begins. */
+    default void began(LocalState here) {}
+
+    /** That step has ended. */
+    void ended(boolean hasSucceeded, LocalState here, long now);
+}

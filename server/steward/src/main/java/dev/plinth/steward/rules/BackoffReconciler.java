@@ -1,0 +1,61 @@
+package dev.plinth.steward.rules;
+
+import dev.plinth.steward.survey.LocalState;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A keyspace's reconciler. A survey wakes its whole group, so while surveys lead to nothing and the
+ * keyspace does not change, they become rare. One thread.
+ */
+public final class BackoffReconciler extends ForwardingReconciler {
+    private static final int PAUSE_INTERVALS_MAX = 120;
+
+    /** The reconciler has short pauses of its own, after which it may want to go on. */
+    private static final int AWAKE_INTERVALS = 12;
+
+    private record Facts(long index, long compactedRevision, long quotaBytes, boolean isPaused) {}
+
+    private final long intervalNanos;
+    private @Nullable Facts seen;
+    private long pauseIntervals = 1;
+    private long retryAt;
+    private long awakeUntil;
+    private long askedAt;
+    private long rank;
+
+    public BackoffReconciler(Reconciler inner, long intervalNanos) {
+        super(inner);
+        this.intervalNanos = intervalNanos;
+    }
+
+    @Override
+    public boolean isDue(LocalState here, long now) {
+        askedAt = now;
+        rank = here.members().stream().filter(each -> each.id() < here.selfId()).count();
+        Facts facts =
+                new Facts(
+                        here.appliedIndex(),
+                        here.compactedRevision(),
+                        here.space().quotaBytes(),
+                        here.isPaused());
+        if (!facts.equals(seen)) {
+            seen = facts;
+            pauseIntervals = 1;
+            retryAt = Math.min(retryAt, now + intervalNanos);
+        }
+        return super.isDue(here, now) && now >= retryAt;
+    }
+
+    @Override
+    void attempted(boolean hasActed, long now) {
+        pauseIntervals = hasActed ? 1 : Math.min(2 * pauseIntervals, PAUSE_INTERVALS_MAX);
+        // Members that have been in each other's way must not try again together.
+        retryAt = now + (pauseIntervals + (hasActed ? 0 : 2 * rank)) * intervalNanos;
+        awakeUntil = retryAt + AWAKE_INTERVALS * intervalNanos;
+    }
+
+    /** When it wants to be asked again, apart from the keyspace's own timers. */
+    public long idleNanosMax() {
+        return askedAt >= awakeUntil ? Long.MAX_VALUE : Math.max(intervalNanos, retryAt - askedAt);
+    }
+}

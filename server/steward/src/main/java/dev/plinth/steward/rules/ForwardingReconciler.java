@@ -1,0 +1,67 @@
+package dev.plinth.steward.rules;
+
+import dev.plinth.steward.survey.LocalState;
+import dev.plinth.steward.survey.Survey;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
+
+/** A reconciler that adds something to another one. */
+abstract class ForwardingReconciler implements Reconciler {
+    private final Reconciler inner;
+
+    ForwardingReconciler(Reconciler inner) {
+        this.inner = inner;
+    }
+
+    /** An attempt is over, with or without a step. */
+    abstract void attempted(boolean hasActed, long now);
+
+    @Override
+    public boolean isDue(LocalState here, long now) {
+        return inner.isDue(here, now);
+    }
+
+    @Override
+    public boolean needsQuorum(LocalState here) {
+        return inner.needsQuorum(here);
+    }
+
+    @Override
+    public CompletionStage<List<String>> prepare(LocalState here, long now) {
+        return inner.prepare(here, now);
+    }
+
+    @Override
+    public Step decide(Survey survey, long now) {
+        return inner.decide(survey, now);
+    }
+
+    @Override
+    public Stream<LoggedCondition> conditions() {
+        return inner.conditions();
+    }
+
+    @Override
+    public void waits(String reason, long now) {
+        inner.waits(reason, now);
+        attempted(false, now);
+    }
+
+    @Override
+    public void refused(String reason, long now) {
+        inner.refused(reason, now);
+        attempted(false, now);
+    }
+
+    @Override
+    public void began(LocalState here) {
+        inner.began(here);
+    }
+
+    @Override
+    public void ended(Step step, Outcome outcome, LocalState here, long now) {
+        inner.ended(step, outcome, here, now);
+        attempted(true, now);
+    }
+}

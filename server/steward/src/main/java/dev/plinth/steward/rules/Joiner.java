@@ -1,0 +1,30 @@
+package dev.plinth.steward.rules;
+
+import dev.plinth.server.boot.extension.StartPlan;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.steward.survey.Report;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+
+/** How a process without usable files gets a member. One thread calls {@link #turn}. */
+public interface Joiner {
+    /** What the process says at its peer URLs meanwhile. Any thread. */
+    Report report();
+
+    /**
+     * Continues where it is possible, without waiting for others.
+     *
+     * @return null until the member can start
+     */
+    @Nullable StartPlan turn() throws StartException, IOException;
+
+    /**
+     * Completes or fails when the next turn can continue: after the response to the open request,
+     * or after the pause before the next one.
+     *
+     * @param timer completes after so many nanoseconds
+     */
+    CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer);
+}

@@ -1,0 +1,144 @@
+package dev.plinth.steward.statefulset;
+
+import dev.plinth.server.boot.extension.StartPlan;
+import dev.plinth.server.boot.formation.ClusterPlan;
+import dev.plinth.server.boot.formation.NewCluster;
+import dev.plinth.server.config.InitialCluster;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.WalMetadata;
+import dev.plinth.steward.rules.Joiner;
+import dev.plinth.steward.rules.LoggedCondition;
+import dev.plinth.steward.survey.Peers;
+import dev.plinth.steward.survey.Report;
+import dev.plinth.steward.survey.Reports;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Follows the {@link StartRules}, however long it takes, until a pod has a member. The files of a
+ * former member stay untouched until the cluster has added the new one.
+ */
+public final class PodJoiner implements Joiner {
+    private static final long PAUSE_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(2);
+    private static final long PAUSE_NANOS_GROWTH = TimeUnit.MILLISECONDS.toNanos(25);
+
+    private record Round(SetState set, CompletableFuture<Reports> reports) {}
+
+    private final Pod pod;
+    private final Peers peers;
+    private final PodVolume volume;
+    private final Clock clock;
+    private final RandomGenerator random;
+    private final LoggedCondition waiting;
+    private volatile Report.Waiting report;
+    private @Nullable Round round;
+    private long pauseNanos = PAUSE_NANOS_MIN;
+    private long askAtNanos;
+
+    /**
+     * @param random must not repeat itself in another process
+     */
+    public PodJoiner(
+            Pod pod, Peers peers, Disk disk, DataDir dir, Clock clock, RandomGenerator random)
+            throws StartException {
+        this.pod = pod;
+        this.peers = peers;
+        this.volume = new PodVolume(disk, dir, pod.log);
+        this.clock = clock;
+        this.random = random;
+        this.waiting = new LoggedCondition("waiting to become a member", pod.log::info);
+        this.report = new Report.Waiting(newId(random), volume.hasFiles());
+        this.askAtNanos = clock.monotonicNanos();
+    }
+
+    private static long newId(RandomGenerator random) {
+        return random.nextLong(1, Long.MAX_VALUE);
+    }
+
+    @Override
+    public Report report() {
+        return report;
+    }
+
+    @Override
+    public @Nullable StartPlan turn() throws StartException, IOException {
+        if (round == null && clock.monotonicNanos() - askAtNanos >= 0) {
+            SetState set = pod.sizeAndRecord();
+            round = new Round(set, Reports.ask(peers, set.otherUrls()));
+        }
+        Round ended = round;
+        if (ended == null || !ended.reports().isDone()) {
+            return null;
+        }
+        round = null;
+        askAtNanos = clock.monotonicNanos() + pauseNanos;
+        pauseNanos = Math.min(pauseNanos + PAUSE_NANOS_GROWTH, PAUSE_NANOS_MAX);
+
+        String token = volume.foundingToken();
+        String claim = token.isEmpty() ? "" : clusterId(founded(token));
+        switch (new StartRules(report, claim, ended.set(), ended.reports().join()).decide()) {
+            case StartRules.Found(ClusterRecord record) -> {
+                return found(record, token);
+            }
+            case StartRules.Join(Report.Running cluster) -> {
+                return join(cluster);
+            }
+            case StartRules.ChooseAnotherId() ->
+                    report = new Report.Waiting(newId(random), report.hasFiles());
+            case StartRules.Wait(String reason) -> waiting.because(reason);
+        }
+        return null;
+    }
+
+    @Override
+    public CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer) {
+        return round != null ? round.reports() : timer.apply(askAtNanos - clock.monotonicNanos());
+    }
+
+    /** The token is random, so that no member of an earlier cluster fits into this one. */
+    private @Nullable StartPlan found(ClusterRecord record, String earlierToken)
+            throws IOException, StartException {
+        String token = earlierToken.isEmpty() ? MemberIds.text(newId(random)) : earlierToken;
+        volume.beginFounding(token);
+        ClusterPlan plan = founded(token);
+        if (!pod.kubernetes.replace(record, new ClusterRecord(clusterId(plan), ""))) {
+            return null;
+        }
+        pod.log.info("founding the cluster of the StatefulSet", "cluster-id", clusterId(plan));
+        return new StartPlan(plan, false);
+    }
+
+    private ClusterPlan founded(String token) throws StartException {
+        Map<String, List<String>> urls = Map.of(pod.names.name(0), List.of(pod.names.url(0)));
+        InitialCluster alone =
+                new InitialCluster(urls, new InitialCluster(urls, "").canonicalText());
+        return new NewCluster(pod.config.withInitial(alone, token)).founded();
+    }
+
+    private static String clusterId(ClusterPlan plan) {
+        return MemberIds.text(plan.identity().clusterId());
+    }
+
+    private StartPlan join(Report.Running cluster) throws IOException, StartException {
+        volume.putFilesAside();
+        pod.log.info(
+                "joining the cluster of the StatefulSet as a learner",
+                "local-member-id",
+                MemberIds.text(report.wantedId()),
+                "cluster-id",
+                MemberIds.text(cluster.clusterId()));
+        WalMetadata identity = new WalMetadata(report.wantedId(), cluster.clusterId());
+        return new StartPlan(new ClusterPlan(identity, List.of(), cluster.members()), false);
+    }
+}

@@ -1,0 +1,137 @@
+package dev.plinth.steward.statefulset;
+
+import dev.plinth.steward.rules.LoggedCondition;
+import dev.plinth.steward.rules.Reconciler;
+import dev.plinth.steward.rules.Safety;
+import dev.plinth.steward.rules.Step;
+import dev.plinth.steward.survey.LocalState;
+import dev.plinth.steward.survey.Survey;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a member running after its pod was deleted, until the cluster can do without it. An update
+ * deletes the pod with the highest ordinal even if another one is down, and ignores the disruption
+ * budget. The kubelet ends the wait when the pod's grace period is over.
+ *
+ * <p>The signal is the same in a restart and when the set shrinks, so this asks the API server.
+ */
+public final class PodShutdownGuard implements Reconciler {
+    private static final long REMOVAL_NANOS_MAX = TimeUnit.SECONDS.toNanos(45);
+    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long REMOVAL_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long NEVER = Long.MAX_VALUE;
+
+    /** Long enough for an election. After that, a restart may be what the cluster needs. */
+    private static final long LEADERLESS_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
+
+    /** A process that is paused sees no leader and holds no election, so that time is left out. */
+    private static final long TURN_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
+
+    /** A pod that misses a scale-down takes its vote with it, so one failure is not enough. */
+    private static final int SIZE_ATTEMPTS = 3;
+
+    private final Pod pod;
+    private final LoggedCondition needed;
+    private final CompletableFuture<Void> mayStop = new CompletableFuture<>();
+    private volatile boolean isBegun;
+    private volatile @Nullable SetSize size;
+    private long surveyAt;
+    private long lastTurnAt;
+    private long leaderlessNanos;
+    private long removalDueAt = NEVER;
+
+    public PodShutdownGuard(Pod pod) {
+        this.pod = pod;
+        this.needed =
+                new LoggedCondition(
+                        "not stopping yet, because the quorum needs this pod", pod.log::warn);
+    }
+
+    /** Call this after a signal. Completes when the member may stop. Any thread. */
+    public CompletableFuture<Void> begin() {
+        isBegun = true;
+        return mayStop;
+    }
+
+    @Override
+    public boolean isDue(LocalState here, long now) {
+        if (!isBegun || here.hasLeader()) {
+            leaderlessNanos = 0;
+        } else {
+            leaderlessNanos += Math.min(now - lastTurnAt, TURN_NANOS_MAX);
+        }
+        lastTurnAt = now;
+        if (pod.hasEnded()) {
+            mayStop.complete(null);
+        } else if (now >= removalDueAt && mayStop.complete(null)) {
+            pod.log.warn("stopping although the cluster has not removed this member");
+        }
+        return isBegun && !mayStop.isDone() && now >= surveyAt;
+    }
+
+    @Override
+    public boolean needsQuorum(LocalState here) {
+        return false;
+    }
+
+    @Override
+    public CompletionStage<List<String>> prepare(LocalState here, long now) {
+        return pod.inBackground(() -> {
+            size = null;
+            for (int i = 0; i < SIZE_ATTEMPTS && size == null; i++) {
+                size = pod.kubernetes.size();
+            }
+            return List.of();
+        });
+    }
+
+    @Override
+    public Step decide(Survey survey, long now) {
+        SetSize known = size;
+        if (known != null && !known.excludes(pod.names.own())) {
+            // If the set has grown again, nobody will remove this member.
+            removalDueAt = NEVER;
+        } else if (known != null && removalDueAt == NEVER) {
+            pod.log.info(
+                    "the StatefulSet was scaled down; waiting to be removed",
+                    "replicas",
+                    known.wanted());
+            removalDueAt = now + REMOVAL_NANOS_MAX;
+        }
+        if (removalDueAt != NEVER) {
+            // A pod that has to leave keeps voting until the leader has removed it.
+            return new Step.Wait("");
+        }
+        // Without a size, the release or its namespace may be gone.
+        if (known == null
+                || known.wanted() == 0
+                || leaderlessNanos > LEADERLESS_NANOS_MAX
+                || !new Safety(survey).isWorthStaying()) {
+            mayStop.complete(null);
+            return new Step.Wait("");
+        }
+        return new Step.Stop();
+    }
+
+    @Override
+    public Stream<LoggedCondition> conditions() {
+        return Stream.of(needed);
+    }
+
+    @Override
+    public void waits(String reason, long now) {
+        surveyAt = now + (removalDueAt == NEVER ? PAUSE_NANOS : REMOVAL_PAUSE_NANOS);
+        needed.because(
+                reason.isEmpty() ? "" : reason + "; see \"Upgrades\" in docs/operate/helm.md");
+    }
+
+    @Override
+    public void ended(Step step, Outcome outcome, LocalState here, long now) {
+        mayStop.complete(null);
+    }
+}

@@ -1,0 +1,208 @@
+package dev.plinth.steward.statefulset;
+
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.steward.rules.LoggedCondition;
+import dev.plinth.steward.rules.Reconciler;
+import dev.plinth.steward.rules.Safety;
+import dev.plinth.steward.rules.Step;
+import dev.plinth.steward.survey.LocalState;
+import dev.plinth.steward.survey.Report;
+import dev.plinth.steward.survey.Survey;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/**
+ * Gathers the facts for the rules of a running pod. A follower does nothing. While nothing changes,
+ * the leader surveys the sets every two seconds, and reads the ConfigMap every minute.
+ */
+public final class StatefulSetReconciler implements Reconciler {
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long BUSY_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long RECORD_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    private final Pod pod;
+    private final Pod.Ends ends;
+    private final LoggedCondition waiting;
+    private final LoggedCondition blocked;
+    private final LoggedCondition leaderless;
+
+    // The requests of prepare() write these, and the steward waits for them.
+    private volatile SetState set;
+    private volatile long recordAt;
+
+    private long surveyAt = BUSY_NANOS;
+
+    public StatefulSetReconciler(Pod pod, Pod.Ends ends) {
+        this.pod = pod;
+        this.ends = ends;
+        this.waiting =
+                new LoggedCondition("the members do not match the StatefulSet yet", pod.log::info);
+        this.blocked =
+                LoggedCondition.forOperator(
+                        "the members do not match the StatefulSet yet", pod.log::warn);
+        this.leaderless = new LoggedCondition("the cluster has no leader", pod.log::warn);
+        this.set = new SetState(pod.names, null, null, null);
+    }
+
+    @Override
+    public boolean isDue(LocalState here, long now) {
+        if (here.hasLeader()) {
+            leaderless.because("");
+        }
+        if (!here.own().isLeader()) {
+            recordAt = 0;
+            waits("", now);
+        }
+        return now >= surveyAt && !pod.hasEnded() && (here.own().isLeader() || !here.hasLeader());
+    }
+
+    @Override
+    public boolean needsQuorum(LocalState here) {
+        return here.own().isLeader();
+    }
+
+    @Override
+    public CompletionStage<List<String>> prepare(LocalState here, long now) {
+        return pod.inBackground(() -> {
+            set =
+                    here.own().isLeader()
+                            ? asLeader(here.own().clusterId(), now)
+                            : pod.sizeAndRecord();
+            return set.otherUrls();
+        });
+    }
+
+    private SetState asLeader(long clusterId, long now) {
+        SetSize size =
+                now < recordAt || keepRecord(MemberIds.text(clusterId), now)
+                        ? pod.kubernetes.size()
+                        : null;
+        return new SetState(
+                pod.names, size, null, size == null ? null : pod.kubernetes.replicaCount());
+    }
+
+    /**
+     * Records the cluster if the ConfigMap is new, and withdraws a request for a recovery, which
+     * must not lie in wait. Returns whether this is known to be the set's cluster.
+     */
+    private boolean keepRecord(String id, long now) {
+        ClusterRecord record = pod.kubernetes.record();
+        if (record != null && record.excludes(id)) {
+            pod.failBesideOtherCluster(id, record, ends);
+            return false;
+        }
+        if (record == null || !pod.kubernetes.replace(record, new ClusterRecord(id, ""))) {
+            return false;
+        }
+        if (record.clusterId().isEmpty()) {
+            pod.log.info("recorded the cluster in its ConfigMap", "cluster-id", id);
+        }
+        recordAt = now + RECORD_NANOS;
+        return true;
+    }
+
+    @Override
+    public Step decide(Survey survey, long now) {
+        surveyAt = now + IDLE_NANOS;
+        if (!survey.here().hasLeader()) {
+            lookForLeader(survey);
+        }
+        SetSize size = set.size();
+        // A set without replicas is only paused.
+        if (!survey.here().own().isLeader()
+                || !survey.hasQuorum()
+                || size == null
+                || size.wanted() == 0) {
+            return new Step.Wait("");
+        }
+        Step step = new LeaderRules(set, size, survey).decide();
+        if (!(step instanceof Step.Wait) || isChangeUnderWay(survey, size)) {
+            surveyAt = now + BUSY_NANOS;
+        }
+        return step;
+    }
+
+    private boolean isChangeUnderWay(Survey survey, SetSize size) {
+        return survey.reports().byUrl().values().stream().anyMatch(Report.Waiting.class::isInstance)
+                || survey.here().others().stream()
+                        .filter(each -> survey.reports().of(each) != null)
+                        .anyMatch(each -> {
+                            int ordinal = pod.names.ordinalOf(each);
+                            return ordinal != PodNames.NO_POD
+                                    && (each.isLearner() || size.excludes(ordinal));
+                        });
+    }
+
+    private void lookForLeader(Survey survey) {
+        switch (new LeaderlessRules(set, survey).decide()) {
+            case LeaderlessRules.Removed() -> {
+                pod.removed();
+                ends.startAgain(/* isRepair= */ false);
+            }
+            case LeaderlessRules.Recover(ClusterRecord record) -> {
+                // The request is withdrawn first, so that it takes effect at most once.
+                var _ =
+                        pod.inBackground(() ->
+                                        pod.kubernetes.replace(
+                                                record, new ClusterRecord(record.clusterId(), "")))
+                                .thenAccept(isWithdrawn -> {
+                                    if (isWithdrawn) {
+                                        pod.recover(ends);
+                                    }
+                                });
+            }
+            case LeaderlessRules.Wait(String reason) -> leaderless.because(reason);
+        }
+    }
+
+    @Override
+    public Stream<LoggedCondition> conditions() {
+        return Stream.of(waiting, blocked, leaderless);
+    }
+
+    @Override
+    public void waits(String reason, long now) {
+        boolean lacksRoom =
+                reason.endsWith(Safety.NO_ROOM) || reason.endsWith(ReplicaRules.NO_ROOM);
+        blocked.because(lacksRoom ? reason : "");
+        waiting.because(lacksRoom ? "" : reason);
+    }
+
+    @Override
+    public void ended(Step step, Outcome outcome, LocalState here, long now) {
+        surveyAt = now + (outcome.hasSucceeded() ? 0 : BUSY_NANOS);
+        switch (step) {
+            case Step.AddLearner add ->
+                    tell(outcome, "add", "added a pod as a learner", pod.names.name(add));
+            case Step.Promote(ClusterMember learner) ->
+                    tell(outcome, "promote", "made a pod a voter", pod.names.name(learner));
+            case Step.HandOver(ClusterMember next) ->
+                    tell(
+                            outcome,
+                            "hand over to",
+                            "handed the leadership to a pod that stays",
+                            pod.names.name(next));
+            case Step.Remove(ClusterMember gone, String reason) ->
+                    tell(
+                            outcome,
+                            "remove",
+                            "removed the member of a pod",
+                            pod.names.name(gone),
+                            "reason",
+                            reason);
+            default -> throw new IllegalArgumentException("no rule of the set wants " + step);
+        }
+    }
+
+    private void tell(Outcome outcome, String verb, String success, String name, Object... fields) {
+        if (outcome.hasSucceeded()) {
+            pod.log.info(
+                    success, Stream.concat(Stream.of("pod", name), Stream.of(fields)).toArray());
+        } else {
+            waiting.because("cannot " + verb + " " + name + " yet: " + outcome.text());
+        }
+    }
+}

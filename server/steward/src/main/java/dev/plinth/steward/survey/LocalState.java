@@ -1,0 +1,99 @@
+package dev.plinth.steward.survey;
+
+import dev.plinth.api.etcdserverpb.AlarmMember;
+import dev.plinth.api.etcdserverpb.AlarmType;
+import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.MemberIds;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a member knows without asking the others.
+ *
+ * @param own its report, without what its steward adds
+ * @param connectedNanos for how long each other member has been connected; lacks those that are not
+ * @param storedIndexes how far each member has stored the log; only a leader knows that of others
+ * @param compactedRevision the last compaction that has finished; at most 0 if there is none
+ * @param isPaused whether this member has applied a pause of the autopilot
+ * @param syncs how often the log was synced since the start
+ * @param syncsNanos how long all those syncs took
+ */
+public record LocalState(
+        Report.Running own,
+        long appliedIndex,
+        Map<Long, Long> connectedNanos,
+        Map<Long, Long> storedIndexes,
+        List<AlarmMember> alarms,
+        DatabaseSpace space,
+        long compactedRevision,
+        boolean isPaused,
+        long syncs,
+        long syncsNanos) {
+
+    public long selfId() {
+        return own.memberId();
+    }
+
+    /** Returns 0 if there is none. */
+    public long leaderId() {
+        return own.leaderId();
+    }
+
+    public List<ClusterMember> members() {
+        return own.members();
+    }
+
+    /** Returns null if there is no such member. A new member does not even know itself at first. */
+    public @Nullable ClusterMember member(long id) {
+        return members().stream().filter(each -> each.id() == id).findAny().orElse(null);
+    }
+
+    public List<ClusterMember> others() {
+        return members().stream().filter(each -> each.id() != selfId()).toList();
+    }
+
+    public List<ClusterMember> otherVoters() {
+        return others().stream().filter(each -> !each.isLearner()).toList();
+    }
+
+    /** The peer URLs of the other members. */
+    public List<String> otherUrls() {
+        return others().stream().flatMap(each -> each.peerUrls().stream()).toList();
+    }
+
+    public boolean isLearner() {
+        ClusterMember self = member(selfId());
+        return self != null && self.isLearner();
+    }
+
+    /**
+     * A new member forgets no leader until it knows that it is a learner, so the connection counts.
+     */
+    public boolean hasLeader() {
+        return own.isLeader() || isConnectedFor(leaderId(), 0);
+    }
+
+    public boolean isConnectedFor(long id, long nanos) {
+        return connectedNanos.getOrDefault(id, -1L) >= nanos;
+    }
+
+    /** The members that have raised an alarm. */
+    public List<Long> alarmed(AlarmType type) {
+        return alarms.stream()
+                .filter(alarm -> alarm.getAlarm() == type)
+                .map(AlarmMember::getMemberID)
+                .toList();
+    }
+
+    /** Whether a member may have wrong keys: CORRUPT names it, or cannot tell who is wrong. */
+    public boolean suspects(long id) {
+        return alarmed(AlarmType.CORRUPT).stream().anyMatch(named -> named == id || named == 0);
+    }
+
+    /** The member's name, or its id if it has none. */
+    public String name(long id) {
+        ClusterMember known = member(id);
+        return known != null && !known.name().isEmpty() ? known.name() : MemberIds.text(id);
+    }
+}
