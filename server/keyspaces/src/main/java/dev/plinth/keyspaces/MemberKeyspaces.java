@@ -12,7 +12,7 @@ import dev.plinth.keyspaces.replica.IncrementalDeletionDisk;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.keyspaces.replica.Replicas;
 import dev.plinth.keyspaces.routing.ClientFrontend;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.lifecycle.StartException;
@@ -51,7 +51,7 @@ final class MemberKeyspaces implements AutoCloseable {
         this.clients = clients;
         this.catalog = catalog;
         this.members = MembershipEndpoint.attach(member);
-        Surroundings around = member.opened().around();
+        MemberContext around = member.opened().around();
         this.fence =
                 new DirectoryFence(
                         MarkFile.ofOlderPrograms(around.disk(), around.dir()),
@@ -80,7 +80,7 @@ final class MemberKeyspaces implements AutoCloseable {
     }
 
     private void serve() {
-        Surroundings around = member.opened().around();
+        MemberContext around = member.opened().around();
         member.serve(PeerRoute.KEYSPACES, paths);
         member.serve(PeerRoute.CATALOG, exchange -> HttpCatalogPeers.serve(view(), exchange));
         KeyspaceAdmin admin =
@@ -109,7 +109,7 @@ final class MemberKeyspaces implements AutoCloseable {
     /**
      * The controller reports files that the catalog lacks, or clears up after a failed creation.
      */
-    private static boolean hasFiles(Surroundings around) throws StartException {
+    private static boolean hasFiles(MemberContext around) throws StartException {
         Path folder = around.dir().root().resolve("keyspaces");
         try {
             return around.disk().exists(folder)

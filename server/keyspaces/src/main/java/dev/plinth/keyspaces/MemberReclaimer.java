@@ -4,7 +4,7 @@ import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.memory.KeyspaceEngines;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.keyspaces.routing.ClientFrontend;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -40,7 +40,7 @@ record MemberReclaimer(
                 "ending its tokens",
                 replica -> {
                     replica.services().state().auth().tokens().forgetAll();
-                    replica.services().memory().share().refresh();
+                    replica.services().memory().quotas().refresh();
                 });
     }
 

@@ -13,7 +13,7 @@ import dev.plinth.keyspaces.replica.MemberReplicas;
 import dev.plinth.keyspaces.routing.ClientFrontend;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.AgentThread;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.lifecycle.RunningParts;
@@ -52,14 +52,14 @@ record RunningKeyspaces(
             KeyspacePaths paths,
             MembershipEndpoint members)
             throws StartException {
-        Surroundings around = member.opened().around();
+        MemberContext around = member.opened().around();
         RunningParts parts = new RunningParts(around.log());
         try {
             SharedNetwork network = SharedNetwork.start(member, paths);
             parts.onClose("links of keyspaces", network);
             network.onRequest(view::peerWaits);
             KeyspaceEngines engines =
-                    new KeyspaceEngines(member.opened(), member.services().memory().share());
+                    new KeyspaceEngines(member.opened(), member.services().memory().quotas());
             MemberReplicas replicas = MemberReplicas.of(member, network, engines);
             parts.onClose("threads of keyspaces", replicas);
             ReplicaController controller =

@@ -1,6 +1,6 @@
 package dev.plinth.steward;
 
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.boot.formation.NewCluster;
@@ -183,7 +183,7 @@ public final class StewardAssembly {
 
     /** Creates what runs beside a member. */
     public Components components(OpenedMember member, Host host, Peers peers) throws IOException {
-        Surroundings around = member.around();
+        MemberContext around = member.around();
         StewardConfig settings = config.steward();
         FoundDamage damage = new FoundDamage(MarkFile.ofDamage(around.disk(), around.dir()), log);
         RejoinMark mark = new RejoinMark(around.disk(), around.dir());
@@ -243,7 +243,7 @@ public final class StewardAssembly {
     /** Creates what runs beside the replica of a keyspace. Any thread, after {@link #opened}. */
     public KeyspaceSteward staffOfKeyspace(OpenedMember replica, Host host, Peers peers)
             throws IOException {
-        Surroundings around = replica.around();
+        MemberContext around = replica.around();
         StewardConfig settings = config.steward();
         OpenedMember member = Objects.requireNonNull(main);
         FoundDamage damage =

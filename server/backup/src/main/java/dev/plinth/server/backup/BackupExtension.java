@@ -7,7 +7,7 @@ import dev.plinth.server.backup.archive.FileTarget;
 import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Libraries;
 import dev.plinth.server.backup.archive.Target;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
@@ -57,7 +57,7 @@ final class BackupExtension implements MemberExtension {
         if (!settings.isOn()) {
             return;
         }
-        Surroundings around = member.around();
+        MemberContext around = member.around();
         RunningParts parts = member.parts();
         Opened opened = open(around, parts);
         Arena arena = Arena.ofShared();
@@ -87,7 +87,7 @@ final class BackupExtension implements MemberExtension {
 
     /** Fills a journal from its file, and lets it record a store's entries from now on. */
     static Backup.Member record(OpenedMember member, Journal journal, RandomGenerator random) {
-        Surroundings around = member.around();
+        MemberContext around = member.around();
         member.parts()
                 .onClose(
                         "backup's journal file",
@@ -158,7 +158,7 @@ final class BackupExtension implements MemberExtension {
         }
     }
 
-    private Opened open(Surroundings around, RunningParts parts) throws StartException {
+    private Opened open(MemberContext around, RunningParts parts) throws StartException {
         String flag = "--backup-url";
         try {
             Libraries libraries = Libraries.load();

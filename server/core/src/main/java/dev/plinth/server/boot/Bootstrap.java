@@ -3,8 +3,8 @@ package dev.plinth.server.boot;
 import dev.plinth.server.boot.discovery.DnsNameService;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.EngineOpener;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.boot.extension.StartingMember;
@@ -148,8 +148,8 @@ public final class Bootstrap {
             ClusterPlan cluster =
                     plan.cluster() != null || dir.hasWal() ? plan.cluster() : plan(peerPort);
             dir.prepare();
-            Surroundings around =
-                    new Surroundings(
+            MemberContext around =
+                    new MemberContext(
                             settings(config, plan.isAlone(), cluster == null),
                             dir,
                             disk,
@@ -204,7 +204,7 @@ public final class Bootstrap {
     }
 
     private OpenedMember open(
-            Surroundings around,
+            MemberContext around,
             @Nullable ClusterPlan plan,
             ClosedFiles closed,
             SocketLoops sockets,

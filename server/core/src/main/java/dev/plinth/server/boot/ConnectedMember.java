@@ -4,10 +4,10 @@ import dev.plinth.server.agent.Timers;
 import dev.plinth.server.boot.engine.DamageSetup;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Loops;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.MemberMetrics;
 import dev.plinth.server.boot.engine.PromotionMetrics;
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.clients.api.LocalLeases;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
@@ -69,7 +69,7 @@ public final class ConnectedMember {
             UnaryOperator<ClusterCalls> forClients,
             Runnable startAgain)
             throws StartException {
-        Surroundings around = wired.around;
+        MemberContext around = wired.around;
         ServerConfig config = around.config();
         Clock clock = around.clock();
         Log log = around.log();

@@ -1,11 +1,11 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.MemberMetrics;
 import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.boot.engine.StorePolicy;
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.clients.status.DiskWatchdog;
 import dev.plinth.server.lifecycle.RunningParts;
@@ -27,7 +27,7 @@ import java.util.function.UnaryOperator;
  * is the first half, in which nothing runs yet; {@link ConnectedMember} is the second.
  */
 public final class MemberAssembly {
-    final Surroundings around;
+    final MemberContext around;
     final MemberThreads threads;
     final SecureRandom random;
     final Passwords passwords;
@@ -40,7 +40,7 @@ public final class MemberAssembly {
      * @param removal runs when the cluster has removed the member
      */
     public MemberAssembly(
-            Surroundings around,
+            MemberContext around,
             StorePolicy policy,
             Engine opened,
             MemberThreads threads,

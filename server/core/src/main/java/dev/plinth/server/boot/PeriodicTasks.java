@@ -3,7 +3,7 @@ package dev.plinth.server.boot;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.boot.engine.Engine;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.config.FeatureGates.Gate;
 import dev.plinth.server.config.ListenUrl;
@@ -54,7 +54,7 @@ final class PeriodicTasks {
     private final RemoteCluster remote;
 
     PeriodicTasks(
-            Surroundings around,
+            MemberContext around,
             Engine engine,
             ReceivedSnapshots received,
             ServiceContext services,
@@ -142,7 +142,7 @@ final class PeriodicTasks {
         consensus.onActivity(timers::noteActivity);
         timers.every(500 * MILLI, leases::turn);
         timers.quiesceAtMost(() -> engine.lessor().idleNanos(clock.monotonicNanos()));
-        timers.every(500 * MILLI, services.memory().share()::refresh);
+        timers.every(500 * MILLI, services.memory().quotas()::refresh);
         timers.every(SECOND, auth.tokens()::sweep);
         AutoCompaction compaction = autoCompaction(local);
         if (compaction != null) {
@@ -157,7 +157,7 @@ final class PeriodicTasks {
                         ? new IdleShrinker(files.wal(), consensus, engine.backend())
                         : null;
         timers.every(30 * SECOND, () -> purge(snapshots, databases, shrinker));
-        timers.every(30 * SECOND, () -> services.memory().share().disk().measure());
+        timers.every(30 * SECOND, () -> services.memory().quotas().disk().measure());
         return timers;
     }
 

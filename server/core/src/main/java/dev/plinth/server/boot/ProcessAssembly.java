@@ -7,10 +7,10 @@ import dev.plinth.server.agent.DedicatedThreads;
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.Loops;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.boot.engine.StorePolicy;
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
@@ -80,7 +80,7 @@ final class ProcessAssembly {
     /** How long an inherited socket waits for its listener. */
     private static final long UNCLAIMED_SECONDS = 30;
 
-    private final Surroundings around;
+    private final MemberContext around;
     private final ServerConfig config;
     private final Log log;
     private final Metrics metrics;
@@ -95,7 +95,7 @@ final class ProcessAssembly {
     private final SecureRandom random = new SecureRandom();
 
     ProcessAssembly(
-            Surroundings around,
+            MemberContext around,
             Lifecycle lifecycle,
             RunningParts parts,
             SocketLoops sockets,

@@ -2,9 +2,9 @@ package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.EngineOpener;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.StorePolicy;
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.boot.warmup.ScratchHost;
 import dev.plinth.server.clients.context.ServiceContext;
@@ -116,8 +116,8 @@ final class ScratchMember {
                         .open(dir, new NewCluster(config).founded(), host.parts());
         // Agreeing on it would take a few turns of a timer.
         engine.membership().setClusterVersion(config.compat().minor().concat(".0"), false);
-        Surroundings around =
-                new Surroundings(config, dir, host.disk(), host.clock(), metrics, host.log());
+        MemberContext around =
+                new MemberContext(config, dir, host.disk(), host.clock(), metrics, host.log());
         return new MemberAssembly(
                 around, StorePolicy.MAIN, engine, host.threads(), random, host.parts(), () -> {});
     }

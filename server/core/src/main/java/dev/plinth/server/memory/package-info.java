@@ -1,4 +1,4 @@
-/** How a member divides its memory, and how calls wait for their part of it. */
+/** How a member divides its memory, the quotas of each store, and the pools that calls wait for. */
 @NullMarked
 package dev.plinth.server.memory;
 

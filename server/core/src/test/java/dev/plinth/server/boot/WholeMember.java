@@ -349,7 +349,7 @@ public final class WholeMember {
         Clock clock = around.clock();
         Metrics metrics = new Metrics();
         var boot =
-                new dev.plinth.server.boot.engine.Surroundings(
+                new dev.plinth.server.boot.engine.MemberContext(
                         config, dir, around.disk(), clock, metrics, around.log());
         Passwords passwords = new Passwords(4, new SecureRandom(), Runnable::run);
         MemberCore core =
@@ -430,7 +430,7 @@ public final class WholeMember {
 
     private static void addUpkeep(
             Timers timers,
-            dev.plinth.server.boot.engine.Surroundings boot,
+            dev.plinth.server.boot.engine.MemberContext boot,
             Engine engine,
             MemberCore core,
             PeerTransport transport,

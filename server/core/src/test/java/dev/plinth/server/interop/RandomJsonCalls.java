@@ -10,7 +10,7 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.OneofDescriptor;
 import com.google.protobuf.Message;
-import dev.plinth.server.clients.gateway.Routes;
+import dev.plinth.server.clients.gateway.GatewayRoutes;
 import io.grpc.MethodDescriptor;
 import java.util.Base64;
 import java.util.List;
@@ -36,7 +36,7 @@ final class RandomJsonCalls {
     private static final Set<String> UNSET = Set.of("sort_target", "hashedPassword", "request_txn");
 
     private final RandomGenerator random;
-    private final Map<String, MethodDescriptor<?, ?>> methods = Routes.paths();
+    private final Map<String, MethodDescriptor<?, ?>> methods = GatewayRoutes.paths();
     private final List<String> all =
             methods.keySet().stream().filter(path -> !path.matches(LEFT_OUT)).toList();
     private final List<String> frequent =

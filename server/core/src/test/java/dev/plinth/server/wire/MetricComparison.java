@@ -3,7 +3,7 @@ package dev.plinth.server.wire;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import dev.plinth.api.etcdserverpb.CompactionRequest;
-import dev.plinth.server.clients.gateway.Routes;
+import dev.plinth.server.clients.gateway.GatewayRoutes;
 import dev.plinth.server.harness.KeyspaceSwitch;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.interop.RandomOperations;
@@ -113,7 +113,7 @@ final class MetricComparison {
                     new String(Objects.requireNonNull(in).readAllBytes(), StandardCharsets.UTF_8)
                             .split("\n", -1)) {
                 String[] cells = row.split("[\t ]", -1);
-                Routes.methods()
+                GatewayRoutes.methods()
                         .filter(method -> cells[0].endsWith(method.getFullMethodName()))
                         .forEach(method -> {
                             byPath.put(cells[1], method);

@@ -83,7 +83,7 @@ final class InsightService {
         try (Reservation tables = new Reservation(context.memory(), MemoryBudget.Use.READS)) {
             if (state.policy().chargesBuffers()) {
                 long most = UsageTally.GROUPS_MAX * (GROUP_BYTES + levels.relevantBytes());
-                tables.hold(Math.min(most, INDEX_COPIES * state.store().indexUsedBytes()));
+                tables.acquire(Math.min(most, INDEX_COPIES * state.store().indexUsedBytes()));
             }
             return SpaceReport.of(state.store().usage(levels, request.limit()), true);
         }
@@ -172,7 +172,7 @@ final class InsightService {
             throws InterruptedException, RefusedException {
         CallQuota quota = state.policy().calls();
         long bytes = TrafficRecorder.heapBytesMax(levels);
-        quota.charge(bytes, /* isVital= */ false);
+        quota.charge(bytes, /* isExempt= */ false);
         try {
             return record(request, levels, call);
         } finally {

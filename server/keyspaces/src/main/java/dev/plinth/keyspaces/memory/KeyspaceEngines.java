@@ -1,16 +1,16 @@
 package dev.plinth.keyspaces.memory;
 
-import dev.plinth.keyspaces.memory.MemoryDivision.Loan;
+import dev.plinth.keyspaces.memory.QuotaAllocator.Reclaimable;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.mvcc.watch.BuildTurn;
 import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.memory.MemoryPlan;
-import dev.plinth.server.memory.MemoryShare;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.StoreQuotas;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.state.storage.BackendSlot;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
@@ -75,24 +75,24 @@ public final class KeyspaceEngines implements ReplicaEngines {
     }
 
     private final EngineOptions options;
-    private final Map<Kind, MemoryDivision> divisions = new EnumMap<>(Kind.class);
+    private final Map<Kind, QuotaAllocator> allocators = new EnumMap<>(Kind.class);
     private final OvercommitPool overcommit;
     private final SharedDisk disk;
-    private final MemoryShare mainMemory;
+    private final StoreQuotas mainMemory;
 
     private volatile @Nullable Reclaimer reclaimer;
 
     /**
      * @param memory the main store's; its services must exist
      */
-    public KeyspaceEngines(OpenedMember main, MemoryShare memory) {
+    public KeyspaceEngines(OpenedMember main, StoreQuotas memory) {
         this(main.around(), writePathOf(main), memory);
     }
 
     /**
      * @param writePath measuring it again for each replica would take too long
      */
-    public KeyspaceEngines(Surroundings main, WritePath writePath, MemoryShare memory) {
+    public KeyspaceEngines(MemberContext main, WritePath writePath, StoreQuotas memory) {
         this(main, writePath, memory, SharedDisk.LOG_BYTES_MIN);
     }
 
@@ -100,7 +100,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
      * @param logBytesMin what each log may take in any case. A simulation never reaches a server's
      */
     public KeyspaceEngines(
-            Surroundings main, WritePath writePath, MemoryShare memory, long logBytesMin) {
+            MemberContext main, WritePath writePath, StoreQuotas memory, long logBytesMin) {
         options =
                 new EngineOptions(
                                 WalOptions.defaults()
@@ -120,9 +120,9 @@ public final class KeyspaceEngines implements ReplicaEngines {
                         .forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes);
         mainMemory = memory;
         for (Kind kind : Kind.values()) {
-            divisions.put(
+            allocators.put(
                     kind,
-                    new MemoryDivision(
+                    new QuotaAllocator(
                             memory.of(kind),
                             totalBytes(kind),
                             task -> reclaim(by -> by.inASecond(task))));
@@ -184,21 +184,21 @@ public final class KeyspaceEngines implements ReplicaEngines {
 
     @Override
     public OvercommitPool.Account join(Engine engine, DataDir dir, RunningParts parts) {
-        MemoryShare share = engine.opener().share();
+        StoreQuotas quotas = engine.opener().quotas();
         BackendSlot backend = engine.backend();
         long clusterId = engine.membership().clusterId();
-        divisions.forEach(
-                (kind, division) -> division.add(share.of(kind), loan(kind, share, clusterId)));
+        allocators.forEach((kind, allocator) ->
+                allocator.add(quotas.of(kind), reclaimable(kind, quotas, clusterId)));
         OvercommitPool.Account account =
                 overcommit.open(() -> reclaim(by -> by.disconnect(clusterId, Kind.SHARED)));
-        SharedDisk.Share files = disk.join(clusterId, dir, () -> backend.get().sizeBytes());
-        share.limitDisk(files);
+        SharedDisk.Quota files = disk.join(clusterId, dir, () -> backend.get().sizeBytes());
+        quotas.limitDisk(files);
         parts.onClose(
                 "share of the memory",
                 () -> {
                     account.close();
                     files.close();
-                    divisions.forEach((kind, division) -> division.remove(share.of(kind)));
+                    allocators.forEach((kind, allocator) -> allocator.remove(quotas.of(kind)));
                 });
         return account;
     }
@@ -220,16 +220,17 @@ public final class KeyspaceEngines implements ReplicaEngines {
         }
     }
 
-    private Loan loan(Kind kind, MemoryShare share, long clusterId) {
-        LongSupplier used = share.of(kind)::usedBytes;
+    private Reclaimable reclaimable(Kind kind, StoreQuotas quotas, long clusterId) {
+        LongSupplier used = quotas.of(kind)::usedBytes;
         Runnable disconnect = () -> reclaim(by -> by.disconnect(clusterId, kind));
         return switch (kind) {
-            case CALLS, REQUESTS, UNRESERVED -> new Loan(used, disconnect);
+            case CALLS, REQUESTS, UNRESERVED -> new Reclaimable(used, disconnect);
             case SHARED ->
-                    new Loan(
-                            () -> used.getAsLong() - share.of(Kind.LEASES).usedBytes(), disconnect);
-            case TOKENS -> new Loan(used, () -> reclaim(by -> by.forgetTokens(clusterId)));
-            case LOG, FORWARDED, WRITE_BUFFER, LEASES, INDEX, SETTINGS -> Loan.NONE;
+                    new Reclaimable(
+                            () -> used.getAsLong() - quotas.of(Kind.LEASES).usedBytes(),
+                            disconnect);
+            case TOKENS -> new Reclaimable(used, () -> reclaim(by -> by.forgetTokens(clusterId)));
+            case LOG, FORWARDED, WRITE_BUFFER, LEASES, INDEX, SETTINGS -> Reclaimable.NONE;
         };
     }
 
@@ -237,7 +238,8 @@ public final class KeyspaceEngines implements ReplicaEngines {
     public @Nullable String obstacle(int keyspaces) {
         long most =
                 LEAST_BYTES.entrySet().stream()
-                        .mapToLong(least -> division(least.getKey()).keyspacesMax(least.getValue()))
+                        .mapToLong(
+                                least -> allocator(least.getKey()).keyspacesMax(least.getValue()))
                         .min()
                         .orElseThrow();
         if (keyspaces > most) {
@@ -245,7 +247,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
                     .formatted(most);
         }
         for (Kind kind : List.of(Kind.INDEX, Kind.LEASES, Kind.SETTINGS)) {
-            if (!division(kind).canGuarantee(keyspaces)) {
+            if (!allocator(kind).canGuarantee(keyspaces)) {
                 return "the stores have used up the memory for %s, so another keyspace would have none; make room in them, or give the members more memory"
                         .formatted(label(kind));
             }
@@ -267,7 +269,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
         };
     }
 
-    private MemoryDivision division(Kind kind) {
-        return Objects.requireNonNull(divisions.get(kind));
+    private QuotaAllocator allocator(Kind kind) {
+        return Objects.requireNonNull(allocators.get(kind));
     }
 }

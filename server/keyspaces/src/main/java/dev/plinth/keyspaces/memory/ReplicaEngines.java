@@ -2,7 +2,7 @@ package dev.plinth.keyspaces.memory;
 
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.lifecycle.RunningParts;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
 

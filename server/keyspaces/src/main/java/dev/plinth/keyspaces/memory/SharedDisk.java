@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.memory;
 
-import dev.plinth.server.memory.DiskShare;
+import dev.plinth.server.memory.DiskQuota;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.walio.io.Clock;
@@ -61,8 +61,8 @@ final class SharedDisk {
         logs = walDir == null ? null : new DiskReserve(disk, walDir, clock, log);
     }
 
-    Share join(long clusterId, DataDir dir, LongSupplier databaseBytes) {
-        return new Share(clusterId, dir, databaseBytes);
+    Quota join(long clusterId, DataDir dir, LongSupplier databaseBytes) {
+        return new Quota(clusterId, dir, databaseBytes);
     }
 
     /** Whether a replica that has stopped for lack of room would only take more of it. */
@@ -77,7 +77,7 @@ final class SharedDisk {
     private record Refusal(long index, long bytes, long nanos) {}
 
     /** The share of one replica, until it is closed. */
-    final class Share implements DiskShare, AutoCloseable {
+    final class Quota implements DiskQuota, AutoCloseable {
         private final long clusterId;
         private final DataDir dir;
         private final LongSupplier databaseBytes;
@@ -94,7 +94,7 @@ final class SharedDisk {
         /** The least size of the database since the disk was last seen with room. */
         private long allowedBytes;
 
-        private Share(long clusterId, DataDir dir, LongSupplier databaseBytes) {
+        private Quota(long clusterId, DataDir dir, LongSupplier databaseBytes) {
             this.clusterId = clusterId;
             this.dir = dir;
             this.databaseBytes = databaseBytes;

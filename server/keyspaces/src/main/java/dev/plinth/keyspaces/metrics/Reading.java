@@ -51,7 +51,7 @@ record Reading(String name, int connections, List<String> reasons, @Nullable Sto
                         state.store().currentRevision(),
                         state.backend().get().sizeBytes(),
                         state.quota().limitBytes(),
-                        replica.services().memory().share().disk().usedBytes(),
+                        replica.services().memory().quotas().disk().usedBytes(),
                         refusedCalls(replica.services()),
                         KeyspaceObstacles.of(replica));
             } catch (RuntimeException _) {

@@ -76,7 +76,7 @@ final class PessimisticCharging implements ResponseCharging {
         long bytes = estimatedBytes + keptBytes;
         long kept = keptBytes / bytesPerKeptValue;
         // Beside many busy keyspaces, a share may be too small even for one value.
-        if (kept == 1 && keptBytes > memory.largestBytes() && call.tryOverdraw(bytes)) {
+        if (kept == 1 && keptBytes > memory.largestBytes() && call.tryOvercommit(bytes)) {
             return true;
         }
         if (kept > 0) {
@@ -98,6 +98,6 @@ final class PessimisticCharging implements ResponseCharging {
     /** A tenant could have a few pairs more in thousands of calls at once. */
     @Override
     public boolean mayReturn(Memory call, long bytes) {
-        return call.tryOverdraw(bytes - UNRESERVED_BYTES);
+        return call.tryOvercommit(bytes - UNRESERVED_BYTES);
     }
 }

@@ -1,8 +1,8 @@
 package dev.plinth.keyspaces.policy;
 
-import dev.plinth.server.clients.budget.SpareRoom;
+import dev.plinth.server.clients.budget.ReservedCapacity;
 import dev.plinth.server.clients.policy.CallQuota;
-import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.memory.MemoryQuota;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -15,12 +15,12 @@ final class TenantCallQuota implements CallQuota {
     private static final int VITAL_PARTS = 8;
 
     private final AtomicLong usedBytes = new AtomicLong();
-    private final Allowance quota;
-    private final SpareRoom spare;
+    private final MemoryQuota quota;
+    private final ReservedCapacity spare;
 
-    TenantCallQuota(Allowance quota) {
-        this.quota = quota.watch(usedBytes::get);
-        this.spare = new SpareRoom(() -> quota.limitBytes() / VITAL_PARTS);
+    TenantCallQuota(MemoryQuota quota) {
+        this.quota = quota.withUsage(usedBytes::get);
+        this.spare = new ReservedCapacity(() -> quota.limitBytes() / VITAL_PARTS);
     }
 
     @Override
@@ -30,27 +30,27 @@ final class TenantCallQuota implements CallQuota {
 
     /** It comes on top of the quota, because streams of renewals may fill that for good. */
     @Override
-    public SpareRoom spareRoom() {
+    public ReservedCapacity reservedCapacity() {
         return spare;
     }
 
     @Override
     public boolean isFull(long bytes) {
-        return usedBytes.get() + bytes > bytesMax(/* isVital= */ false);
+        return usedBytes.get() + bytes > bytesMax(/* isExempt= */ false);
     }
 
-    private long bytesMax(boolean isVital) {
+    private long bytesMax(boolean isExempt) {
         long all = quota.limitBytes();
-        return isVital ? all : all - all / VITAL_PARTS;
+        return isExempt ? all : all - all / VITAL_PARTS;
     }
 
     @Override
-    public void charge(long bytes, boolean isVital) throws RefusedException {
-        long limit = bytesMax(isVital);
+    public void charge(long bytes, boolean isExempt) throws RefusedException {
+        long limit = bytesMax(isExempt);
         long used = usedBytes.getAndAdd(bytes);
         if (used + bytes > limit) {
             release(bytes);
-            quota.fellShort();
+            quota.reportShortage();
             throw TenantPolicy.refusal("open calls", used, limit, "close some streams");
         }
         quota.refresh();

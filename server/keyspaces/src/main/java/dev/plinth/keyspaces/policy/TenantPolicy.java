@@ -13,9 +13,9 @@ import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.clients.policy.ResponseCharging;
 import dev.plinth.server.clients.policy.WatchLimiter;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.memory.Allowance;
-import dev.plinth.server.memory.MemoryShare;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.TxnRanges;
@@ -44,9 +44,9 @@ public final class TenantPolicy implements ClientPolicy {
     private static final long QUOTA_BYTES_FREE = 64 << 10;
 
     private final AuthStore auth;
-    private final NamespaceQuotas quotas;
-    private final Allowance settings;
-    private final Allowance tokens;
+    private final NamespaceQuotas prefixQuotas;
+    private final MemoryQuota settings;
+    private final MemoryQuota tokens;
     private final TenantCallQuota calls;
     private final MemoryBudget memory;
     private final int txnOperationsMax;
@@ -59,26 +59,26 @@ public final class TenantPolicy implements ClientPolicy {
     public TenantPolicy(
             AuthStore auth,
             AlarmStore alarms,
-            NamespaceQuotas quotas,
+            NamespaceQuotas prefixQuotas,
             MemoryBudget memory,
             ServiceLimits limits,
             OvercommitPool.Account overcommit) {
         this.auth = auth;
-        this.quotas = quotas;
+        this.prefixQuotas = prefixQuotas;
         this.memory = memory;
         this.txnOperationsMax = limits.txnOperationsMax();
         this.overcommit = overcommit;
-        MemoryShare share = memory.share();
+        StoreQuotas quotas = memory.quotas();
         AtomicLong reserved = reservedBytes;
         settings =
-                share.of(Kind.SETTINGS)
-                        .watch(() ->
+                quotas.of(Kind.SETTINGS)
+                        .withUsage(() ->
                                 reserved.get()
                                         + auth.heapBytes()
                                         + ALARM_BYTES * alarms.active().size()
-                                        + quotas.heapBytes());
-        tokens = share.of(Kind.TOKENS).watch(auth.tokens()::heapBytes);
-        calls = new TenantCallQuota(share.of(Kind.CALLS));
+                                        + prefixQuotas.heapBytes());
+        tokens = quotas.of(Kind.TOKENS).withUsage(auth.tokens()::heapBytes);
+        calls = new TenantCallQuota(quotas.of(Kind.CALLS));
     }
 
     /** Where the keyspace borrows for watch messages that exceed its budget. */
@@ -191,13 +191,13 @@ public final class TenantPolicy implements ClientPolicy {
 
     @Override
     public boolean arePutsRefused() {
-        return quotas.heapBytes() > QUOTA_BYTES_FREE && lacksSettings(0);
+        return prefixQuotas.heapBytes() > QUOTA_BYTES_FREE && lacksSettings(0);
     }
 
     @Override
     public void checkLogin() throws RefusedException {
         if (areTokensFull()) {
-            tokens.fellShort();
+            tokens.reportShortage();
             throw refusal(
                     "tokens",
                     tokens.usedBytes(),

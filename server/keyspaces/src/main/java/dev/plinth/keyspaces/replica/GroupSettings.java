@@ -5,7 +5,7 @@ import dev.plinth.api.membershippb.Attributes;
 import dev.plinth.api.membershippb.ClusterMemberAttrSetRequest;
 import dev.plinth.api.membershippb.ClusterVersionSetRequest;
 import dev.plinth.server.agent.Agent;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.maintenance.InternalProposer;
@@ -51,7 +51,7 @@ final class GroupSettings implements Agent {
      */
     GroupSettings(
             LocalMember member,
-            Surroundings around,
+            MemberContext around,
             Supplier<@Nullable CompatVersion> mainVersion,
             Runnable announced) {
         this.member = member;

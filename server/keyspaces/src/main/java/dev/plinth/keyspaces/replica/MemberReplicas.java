@@ -10,7 +10,7 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.boot.engine.Engine;
 import dev.plinth.server.boot.engine.EngineOpener;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.clients.call.OtherStores;
@@ -21,7 +21,7 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.diagnostics.InsightProvider;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogMetrics;
@@ -59,7 +59,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                     .withLockTimeout(Duration.ZERO);
 
     private final ReplicaContext shared;
-    private final Surroundings main;
+    private final MemberContext main;
     private final IncrementalDeleter deleter;
     private final Runnable stopThreads;
     private final ReplicaFolders folders;
@@ -112,7 +112,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
      */
     public MemberReplicas(ReplicaContext shared, Runnable stopThreads) throws StartException {
         this.shared = shared;
-        Surroundings own = shared.main();
+        MemberContext own = shared.main();
         IncrementalDeleter made =
                 IncrementalDeleter.on(
                         shared.threads(),
@@ -123,7 +123,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         this.deleter = made;
         Disk disk = new IncrementalDeletionDisk(own.disk(), () -> made);
         this.main =
-                new Surroundings(
+                new MemberContext(
                         own.config(), own.dir(), disk, own.clock(), own.metrics(), own.log());
         this.stopThreads = stopThreads;
         this.folders = new ReplicaFolders(main);
@@ -335,8 +335,9 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         // A replica that has never heard from its group must not become an empty keyspace.
         boolean isForced = isMarked && hasEntries(dir);
         ServerConfig config = main.config().forKeyspace(place, keyspace.quotaBytes(), isForced);
-        Surroundings around =
-                new Surroundings(config, dir, life.disk(), main.clock(), new Metrics(), life.log());
+        MemberContext around =
+                new MemberContext(
+                        config, dir, life.disk(), main.clock(), new Metrics(), life.log());
         Engine engine =
                 new EngineOpener(
                                 config,

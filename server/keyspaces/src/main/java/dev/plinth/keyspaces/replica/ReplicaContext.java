@@ -2,7 +2,7 @@ package dev.plinth.keyspaces.replica;
 
 import dev.plinth.keyspaces.memory.ReplicaEngines;
 import dev.plinth.keyspaces.threads.ReplicaThreads;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.ExtensionProvider;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param features makes what the member's own extensions add to a replica
  */
 public record ReplicaContext(
-        Surroundings main,
+        MemberContext main,
         Supplier<ClusterView> members,
         ReplicaNetwork network,
         ReplicaThreads threads,
@@ -36,7 +36,7 @@ public record ReplicaContext(
         Function<KeyspaceHost, @Nullable MemberExtension> features) {
     /** For replicas without backup, audit log and steward. */
     public ReplicaContext(
-            Surroundings main,
+            MemberContext main,
             Supplier<ClusterView> members,
             ReplicaNetwork network,
             ReplicaThreads threads,
@@ -49,7 +49,7 @@ public record ReplicaContext(
 
     /** For replicas whose calls are not scheduled. */
     public ReplicaContext(
-            Surroundings main,
+            MemberContext main,
             Supplier<ClusterView> members,
             ReplicaNetwork network,
             ReplicaThreads threads,

@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.replica;
 
 import dev.plinth.keyspaces.catalog.Keyspace;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -69,7 +69,7 @@ final class ReplicaFolders {
     private boolean isSwept;
     private boolean isDurable;
 
-    ReplicaFolders(Surroundings main) {
+    ReplicaFolders(MemberContext main) {
         this(main.disk(), main.dir(), main.config().identity().walDir() != null, main.log());
     }
 

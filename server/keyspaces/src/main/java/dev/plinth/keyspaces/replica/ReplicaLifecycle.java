@@ -1,7 +1,7 @@
 package dev.plinth.keyspaces.replica;
 
 import dev.plinth.keyspaces.replica.Replica.End;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogLevel;
@@ -24,7 +24,8 @@ final class ReplicaLifecycle {
     private volatile boolean isClosing;
     private volatile boolean hasFailed;
 
-    ReplicaLifecycle(String keyspace, Surroundings main, WarningLimit warnings, Runnable onChange) {
+    ReplicaLifecycle(
+            String keyspace, MemberContext main, WarningLimit warnings, Runnable onChange) {
         this.disk = new FencedDisk(main.disk());
         this.onChange = onChange;
         this.infoLines =

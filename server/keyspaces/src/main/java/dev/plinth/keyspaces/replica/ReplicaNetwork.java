@@ -1,8 +1,8 @@
 package dev.plinth.keyspaces.replica;
 
 import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
@@ -30,5 +30,5 @@ public interface ReplicaNetwork {
      *
      * @param parts detaches the replica when it stops
      */
-    Attachment attach(Surroundings around, Engine engine, MemberCore core, RunningParts parts);
+    Attachment attach(MemberContext around, Engine engine, MemberCore core, RunningParts parts);
 }

@@ -7,9 +7,9 @@ import dev.plinth.server.agent.Timers;
 import dev.plinth.server.boot.ConnectedMember;
 import dev.plinth.server.boot.MemberAssembly;
 import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.boot.engine.StorePolicy;
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.ExtensionProvider;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
@@ -102,7 +102,7 @@ final class RunningReplica implements Replica {
             ReplicaContext shared,
             SharedWatchdog disk,
             Keyspace keyspace,
-            Surroundings around,
+            MemberContext around,
             StorePolicy policy,
             Engine engine,
             ReplicaLifecycle life,
@@ -187,7 +187,7 @@ final class RunningReplica implements Replica {
     }
 
     private static List<MemberExtension> extensions(
-            List<ExtensionProvider> providers, Surroundings around) throws StartException {
+            List<ExtensionProvider> providers, MemberContext around) throws StartException {
         List<MemberExtension> made = new ArrayList<>();
         for (ExtensionProvider provider : providers) {
             try {
@@ -260,7 +260,7 @@ final class RunningReplica implements Replica {
         List<Long> voters = opened.membership().view().confState().voters();
         if (services()
                 .memory()
-                .share()
+                .quotas()
                 .disk()
                 .mustStop(isDispensable(id(), voters, this::isInContact))) {
             life.end(End.Kind.FAILED, NO_ROOM);

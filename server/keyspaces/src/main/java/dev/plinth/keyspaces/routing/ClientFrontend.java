@@ -8,7 +8,7 @@ import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.metrics.KeyspaceMetrics;
 import dev.plinth.keyspaces.metrics.KeyspacePages;
 import dev.plinth.keyspaces.replica.Replica;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.clients.budget.MemoryBudget;
@@ -57,7 +57,7 @@ public final class ClientFrontend implements AutoCloseable {
     private volatile boolean isClosed;
 
     private ClientFrontend(RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces) {
-        Surroundings around = member.opened().around();
+        MemberContext around = member.opened().around();
         this.clients = clients;
         memory = member.services().memory();
         this.keyspaces = keyspaces;

@@ -28,7 +28,7 @@ class SharedDiskTest {
                     SharedDisk.LOG_BYTES_MIN,
                     TestClock.ofNanos(() -> now),
                     QuietLog.create());
-    private final SharedDisk.Share share =
+    private final SharedDisk.Quota share =
             shared.join(1, new DataDir(disk, SHOP, null, QuietLog.create()), () -> databaseBytes);
 
     @BeforeEach

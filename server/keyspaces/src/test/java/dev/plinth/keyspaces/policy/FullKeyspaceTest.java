@@ -18,7 +18,7 @@ import dev.plinth.server.clients.api.ServiceSurroundings;
 import dev.plinth.server.clients.api.Services;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
@@ -52,7 +52,7 @@ final class FullKeyspaceTest {
     void fill() {
         around = new ServiceSurroundings(folder, new MemoryBudget(8 << 20), Runnable::run);
         Tenants.limit(around);
-        around.context.memory().share().of(MemoryShare.Kind.CALLS).outOf(() -> LIMIT_BYTES);
+        around.context.memory().quotas().of(StoreQuotas.Kind.CALLS).withTotal(() -> LIMIT_BYTES);
         methods =
                 new MethodTable(
                         new Services(around.context, false).methods(_ -> Meter.NONE),

@@ -20,7 +20,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.rpc.Headers;
 import io.grpc.Status;
 import java.nio.file.Path;
@@ -191,8 +191,8 @@ final class PessimisticChargingTest {
     @Test
     void keyspaceKeepsOneValueWhileOtherStoresLeaveItLittle() {
         store(1, 1);
-        memory.share().of(MemoryShare.Kind.REQUESTS).outOf(() -> 1 << 20);
-        memory.share().of(MemoryShare.Kind.UNRESERVED).outOf(() -> 16 << 20);
+        memory.quotas().of(StoreQuotas.Kind.REQUESTS).withTotal(() -> 1 << 20);
+        memory.quotas().of(StoreQuotas.Kind.UNRESERVED).withTotal(() -> 16 << 20);
         FakeCall call = around.call(KVGrpc.getPutMethod(), Headers.NONE, keep(0));
         applyProposal();
 
@@ -233,7 +233,7 @@ final class PessimisticChargingTest {
 
         calls.forEach(call -> call.listener.ended());
         assertThat(memory.chargedBytes(Use.READS)).isZero();
-        assertThat(memory.share().of(MemoryShare.Kind.UNRESERVED).usedBytes()).isZero();
+        assertThat(memory.quotas().of(StoreQuotas.Kind.UNRESERVED).usedBytes()).isZero();
     }
 
     @Test
@@ -241,7 +241,7 @@ final class PessimisticChargingTest {
         store(1, 1);
         FakeCall call = call(outdatedUpdate());
         try (Reservation lists = new Reservation(memory, Use.READS)) {
-            assertThat(lists.tryHold(memory.largestBytes())).isTrue();
+            assertThat(lists.tryAcquire(memory.largestBytes())).isTrue();
             store(1, LARGE_BYTES);
             applyProposal();
 

@@ -4,7 +4,7 @@ import dev.plinth.keyspaces.memory.OvercommitPool;
 import dev.plinth.server.clients.api.ServiceSurroundings;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.context.ServiceContext;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 
 /** Gives the services of a test the policy of a keyspace, with room for any number of calls. */
 final class Tenants {
@@ -18,7 +18,7 @@ final class Tenants {
     static void limit(ServiceSurroundings around, OvercommitPool.Account overcommit) {
         ServiceContext context = around.context;
         MemberState state = context.state();
-        context.memory().share().of(Kind.CALLS).outOf(() -> Integer.MAX_VALUE);
+        context.memory().quotas().of(Kind.CALLS).withTotal(() -> Integer.MAX_VALUE);
         around.usePolicy(
                 new TenantPolicy(
                         state.auth(),

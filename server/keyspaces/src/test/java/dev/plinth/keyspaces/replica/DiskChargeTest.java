@@ -82,8 +82,8 @@ class DiskChargeTest extends OnSmallDisks {
         for (int i = 0; i < 20; i++) {
             succeed(client, KVGrpc.getTxnMethod(), IDLE_TXN);
         }
-        List.of(greedy, modest).forEach(each -> share(each).measure());
-        assertThat(share(greedy).usedBytes()).isGreaterThan(9 * MIB);
+        List.of(greedy, modest).forEach(each -> diskQuota(each).measure());
+        assertThat(diskQuota(greedy).usedBytes()).isGreaterThan(9 * MIB);
         leaveFree(greedy, 80);
         assertThat(put(new TenantClient(modest.replica()), "k", 1)).matches(Status::isOk);
         assertThat(client.call(KVGrpc.getTxnMethod(), IDLE_TXN))

@@ -38,8 +38,8 @@ import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.policy.ClientPolicy;
-import dev.plinth.server.memory.Allowance;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.auth.Tokens;
 import dev.plinth.walio.io.Disk;
@@ -88,7 +88,7 @@ class GreedyTenantTest {
                         new ConcurrentHashMap<>(),
                         "--bcrypt-cost=4");
         replica = found(host, 1);
-        replica.services().memory().share().of(Kind.SETTINGS).outOf(() -> 1 << 20);
+        replica.services().memory().quotas().of(Kind.SETTINGS).withTotal(() -> 1 << 20);
         greedy = new TenantClient(replica);
     }
 
@@ -277,7 +277,7 @@ class GreedyTenantTest {
             ClientPolicy tenant = each.services().state().policy();
             Tokens tokens = each.services().state().auth().tokens();
             AtomicInteger logins = new AtomicInteger();
-            repeatUntilRefused(() -> tenant.calls().charge(1000, /* isVital= */ false));
+            repeatUntilRefused(() -> tenant.calls().charge(1000, /* isExempt= */ false));
             repeatUntilRefused(() -> each.services().memory().chargeWatcher(100_000));
             repeatUntilRefused(() -> {
                 tenant.checkLogin();
@@ -367,8 +367,8 @@ class GreedyTenantTest {
     void tablesOfDuCount() throws Exception {
         succeed(KVGrpc.getPutMethod(), put(LONG));
         succeed(InsightCalls.DU, StringValue.of("{}"));
-        Allowance requests = replica.services().memory().share().of(Kind.REQUESTS);
-        requests.outOf(() -> LONG.length()).divideBy(null);
+        MemoryQuota requests = replica.services().memory().quotas().of(Kind.REQUESTS);
+        requests.withTotal(() -> LONG.length()).shareThrough(null);
         assertRefused(greedy.call(InsightCalls.DU, StringValue.of("{}")), "a call gets at most");
     }
 
@@ -458,7 +458,7 @@ class GreedyTenantTest {
         succeed(KVGrpc.getPutMethod(), large);
         MemoryBudget memory = replica.services().memory();
         Reservation unread = new Reservation(memory, MemoryBudget.Use.READS);
-        assertThat(unread.tryHold(memory.largestBytes())).isTrue();
+        assertThat(unread.tryAcquire(memory.largestBytes())).isTrue();
         TxnRequest.Builder update = TxnRequest.newBuilder();
         update.addCompareBuilder()
                 .setKey(large.getKey())
@@ -484,9 +484,9 @@ class GreedyTenantTest {
     void limitsOfTenantsComeOutOfTheSharedPart() {
         // The member has 64 MiB of each, and 3 MiB for settings, tokens and calls.
         for (Kind kind : List.of(Kind.SHARED, Kind.REQUESTS)) {
-            assertThat(replica.services().memory().share().of(kind).mostBytes())
+            assertThat(replica.services().memory().quotas().of(kind).maxBytes())
                     .isEqualTo(
-                            replica.services().memory().share().of(Kind.LOG).mostBytes() / 64 * 61);
+                            replica.services().memory().quotas().of(Kind.LOG).maxBytes() / 64 * 61);
         }
     }
 }

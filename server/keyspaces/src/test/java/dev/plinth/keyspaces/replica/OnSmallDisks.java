@@ -13,7 +13,7 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.TestHost.Watched;
 import dev.plinth.server.boot.engine.MemberCore;
-import dev.plinth.server.memory.DiskShare;
+import dev.plinth.server.memory.DiskQuota;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -80,11 +80,11 @@ abstract class OnSmallDisks {
      */
     void lookAtDisk(SmallDisk on, Watched store) {
         passTime();
-        on.repeatUntilAsked(share(store)::mayGrow);
+        on.repeatUntilAsked(diskQuota(store)::mayGrow);
     }
 
-    static DiskShare share(Watched store) {
-        return store.replica().services().memory().share().disk();
+    static DiskQuota diskQuota(Watched store) {
+        return store.replica().services().memory().quotas().disk();
     }
 
     Watched found(long id, long quotaBytes) throws Exception {

@@ -6,7 +6,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.raft.WireForm;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.cluster.ClusterMember;
@@ -75,7 +75,7 @@ class ReplicaFoldersTest {
     @ParameterizedTest
     @ValueSource(strings = {"--wal-dir=", "--wal-dir=/logs"})
     void filesAreWholeOrAbsentAfterEachCrash(String flag) throws Exception {
-        Surroundings first =
+        MemberContext first =
                 TestHost.surroundings(new SimulatedDisk(), DATA, QuietLog.create(), flag);
         int done = 0;
         for (int call = 1; done < IDS.size() - 1; call++) {
@@ -92,7 +92,7 @@ class ReplicaFoldersTest {
             }
 
             SimulatedDisk restarted = disk.crash(call);
-            Surroundings main = on(restarted, first);
+            MemberContext main = on(restarted, first);
             ReplicaFolders found = new ReplicaFolders(main);
             long id = found.storedId(SHOP).orElse(0);
             assertThat(id)
@@ -110,13 +110,14 @@ class ReplicaFoldersTest {
         }
     }
 
-    private static Surroundings on(Disk disk, Surroundings main) throws StartException {
+    private static MemberContext on(Disk disk, MemberContext main) throws StartException {
         DataDir dir = new DataDir(disk, DATA, main.config().identity().walDir(), main.log());
         dir.prepare();
-        return new Surroundings(main.config(), dir, disk, main.clock(), main.metrics(), main.log());
+        return new MemberContext(
+                main.config(), dir, disk, main.clock(), main.metrics(), main.log());
     }
 
-    private static void requireWhole(Surroundings main, ReplicaFolders folders, long id)
+    private static void requireWhole(MemberContext main, ReplicaFolders folders, long id)
             throws Exception {
         DataDir dir =
                 new DataDir(

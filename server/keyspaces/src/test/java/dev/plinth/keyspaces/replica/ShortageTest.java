@@ -32,8 +32,8 @@ import dev.plinth.server.diagnostics.Diagnosis;
 import dev.plinth.server.diagnostics.MemberFacts;
 import dev.plinth.server.diagnostics.MetricsPage;
 import dev.plinth.server.diagnostics.RuleEvaluation;
-import dev.plinth.server.memory.Allowance;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.snapshot.SnapshotSink;
@@ -132,18 +132,18 @@ class ShortageTest extends OnSmallDisks {
         store.replica()
                 .services()
                 .memory()
-                .share()
+                .quotas()
                 .of(kind)
-                .outOf(() -> 1 << 30)
-                .divideBy(
-                        new Allowance.Account() {
+                .withTotal(() -> 1 << 30)
+                .shareThrough(
+                        new MemoryQuota.Allocation() {
                             @Override
                             public long limitBytes() {
                                 return bytes;
                             }
 
                             @Override
-                            public long mostBytes() {
+                            public long maxBytes() {
                                 return bytes;
                             }
 
@@ -151,7 +151,7 @@ class ShortageTest extends OnSmallDisks {
                             public void refresh() {}
 
                             @Override
-                            public void fellShort() {}
+                            public void reportShortage() {}
                         });
     }
 

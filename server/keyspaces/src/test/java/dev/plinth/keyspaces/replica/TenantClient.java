@@ -7,8 +7,8 @@ import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.local.LocalCall;
 import dev.plinth.server.clients.local.LocalServices;
-import dev.plinth.server.memory.Allowance;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
@@ -22,13 +22,13 @@ import org.jspecify.annotations.Nullable;
 /** Calls the services of a replica without a socket. The test's thread is the event loop. */
 final class TenantClient {
     private final LocalServices services;
-    private final Allowance calls;
+    private final MemoryQuota calls;
     private final Client client = Client.local(new Origin("", 0, ""), null);
     private final BlockingQueue<Runnable> events = new LinkedBlockingQueue<>();
 
     TenantClient(Replica replica) {
         Services all = new Services(replica.services(), false, replica.addedCalls());
-        calls = replica.services().memory().share().of(Kind.CALLS);
+        calls = replica.services().memory().quotas().of(Kind.CALLS);
         services =
                 new LocalServices(
                         new MethodTable(all.methods(_ -> Meter.NONE), _ -> Meter.NONE, 2 << 20),

@@ -11,8 +11,8 @@ import dev.plinth.keyspaces.threads.SharedThreads;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.config.ConfigRules;
 import dev.plinth.server.config.FlagParser;
@@ -21,7 +21,7 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.diagnostics.InsightProvider;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.PeerTransport;
@@ -92,9 +92,9 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
             String... flags)
             throws Exception {
         this.network = network;
-        Surroundings usual = surroundings(disk, folder, lines.log(), flags);
-        Surroundings main =
-                new Surroundings(
+        MemberContext usual = surroundings(disk, folder, lines.log(), flags);
+        MemberContext main =
+                new MemberContext(
                         usual.config(), usual.dir(), disk, clock, usual.metrics(), usual.log());
         SharedThreads threads = new SharedThreads(List.of(), 2, main.clock());
         engines = new KeyspaceEngines(main, WritePath.BUFFERED_DSYNC, mainMemory());
@@ -113,7 +113,7 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
     }
 
     /** Calls are scheduled, as they are by default. */
-    private Fairness fairness(Surroundings main) {
+    private Fairness fairness(MemberContext main) {
         ServerConfig config = main.config();
         Fairness.Settings settings =
                 new Fairness.Settings(
@@ -125,21 +125,21 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
         return new Fairness(settings, timer, main.clock(), main.metrics());
     }
 
-    private static MemoryShare mainMemory() {
-        MemoryShare share = new MemoryShare();
-        for (MemoryShare.Kind kind : MemoryShare.Kind.values()) {
+    private static StoreQuotas mainMemory() {
+        StoreQuotas quotas = new StoreQuotas();
+        for (StoreQuotas.Kind kind : StoreQuotas.Kind.values()) {
             long bytes =
                     switch (kind) {
                         case SETTINGS, TOKENS, CALLS -> 1 << 20;
                         case LEASES -> 4 << 20;
                         default -> 64 << 20;
                     };
-            share.of(kind).outOf(() -> bytes);
+            quotas.of(kind).withTotal(() -> bytes);
         }
-        return share;
+        return quotas;
     }
 
-    static Surroundings surroundings(Disk disk, Path folder, Log log, String... flags)
+    static MemberContext surroundings(Disk disk, Path folder, Log log, String... flags)
             throws Exception {
         List<String> all =
                 new ArrayList<>(
@@ -152,7 +152,7 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
                 ConfigRules.conclude(new FlagParser(FlagTable.standard()).parse(all).values());
         DataDir dir = new DataDir(disk, folder, config.identity().walDir(), log);
         dir.prepare();
-        return new Surroundings(config, dir, disk, new SystemClock(), new Metrics(), log);
+        return new MemberContext(config, dir, disk, new SystemClock(), new Metrics(), log);
     }
 
     static Keyspace keyspace(String name, long clusterId, int port, long quotaBytes) {
@@ -216,7 +216,7 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
 
     @Override
     public Attachment attach(
-            Surroundings around, Engine engine, MemberCore core, RunningParts parts) {
+            MemberContext around, Engine engine, MemberCore core, RunningParts parts) {
         long clusterId = engine.membership().clusterId();
         List<Long> self = List.of(clusterId, engine.membership().localId());
         ExecutorService sender = Executors.newSingleThreadExecutor();

@@ -11,7 +11,7 @@ import dev.plinth.keyspaces.memory.OvercommitPool;
 import dev.plinth.keyspaces.policy.TenantPolicy;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.walio.io.LinuxDisk;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -76,7 +76,7 @@ class UnreadBacklogTest {
             long sum = 0;
             for (Replica replica : replicas) {
                 MemoryBudget memory = replica.services().memory();
-                long bytes = memory.share().of(Kind.REQUESTS).limitBytes();
+                long bytes = memory.quotas().of(Kind.REQUESTS).limitBytes();
                 assertThat(memory.hasBacklogReserve(() -> {})).isTrue();
                 memory.chargeBacklog(Use.WATCHES, bytes);
                 sum += bytes;

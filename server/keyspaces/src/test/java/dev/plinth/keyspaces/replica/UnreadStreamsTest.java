@@ -11,8 +11,8 @@ import dev.plinth.api.v3electionpb.LeaderRequest;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.Reservation;
-import dev.plinth.server.memory.Allowance;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.walio.io.LinuxDisk;
 import io.grpc.MethodDescriptor;
 import java.nio.file.Path;
@@ -67,7 +67,7 @@ class UnreadStreamsTest {
         first.call.cancel();
 
         try (Reservation all = new Reservation(memory, MemoryBudget.Use.READS)) {
-            all.hold(memory.largestBytes());
+            all.acquire(memory.largestBytes());
             TenantClient.Open second = client.send(method, SnapshotRequest.getDefaultInstance());
             while (memory.waitingCalls() == 0) {
                 Thread.onSpinWait();
@@ -83,7 +83,7 @@ class UnreadStreamsTest {
     void valueOfALeaderCountsForEachObserver() throws Exception {
         keyspace.put("e/1", "x".repeat(100_000));
         TenantClient.Open first = stalled(ElectionGrpc.getObserveMethod(), ELECTION);
-        Allowance calls = keyspace.replica().services().memory().share().of(Kind.CALLS);
+        MemoryQuota calls = keyspace.replica().services().memory().quotas().of(Kind.CALLS);
         assertThat(calls.usedBytes()).isGreaterThan(200_000);
         first.call.cancel();
         client.awaitRelease();

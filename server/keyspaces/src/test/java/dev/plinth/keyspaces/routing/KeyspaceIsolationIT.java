@@ -9,7 +9,7 @@ import dev.plinth.keyspaces.routing.ClientPath.Page;
 import dev.plinth.keyspaces.routing.ClientPath.Protocol;
 import dev.plinth.keyspaces.routing.EveryCall.Outcome;
 import dev.plinth.keyspaces.routing.EveryCall.Rpc;
-import dev.plinth.server.clients.gateway.Routes;
+import dev.plinth.server.clients.gateway.GatewayRoutes;
 import dev.plinth.server.clients.status.HttpRoute;
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.LoopbackPorts;
@@ -216,7 +216,7 @@ class KeyspaceIsolationIT {
     private void requestAll(ClientPath way, boolean isOwn) throws Exception {
         String token = shop.token();
         for (Protocol protocol : Protocol.values()) {
-            for (var route : Routes.paths().entrySet()) {
+            for (var route : GatewayRoutes.paths().entrySet()) {
                 Rpc rpc = rpc(route.getValue().getFullMethodName());
                 // Each web socket costs a handshake, and a refusal does not depend on the path.
                 if (protocol == Protocol.WEB_SOCKET && !isOwn && !rpc.isEndless()) {

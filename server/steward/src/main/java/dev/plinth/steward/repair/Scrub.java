@@ -4,7 +4,7 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.pagestore.PageScrub;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.agent.Agent;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.config.StewardConfig;
 import dev.plinth.server.observability.Log;
@@ -68,7 +68,7 @@ public final class Scrub implements Agent, AutoCloseable {
     /** The same, but each pass waits until it gets the turn. */
     public Scrub(OpenedMember member, FoundDamage found, DiskTurns.@Nullable Turn diskTurn) {
         this.diskTurn = diskTurn;
-        Surroundings around = member.around();
+        MemberContext around = member.around();
         StewardConfig settings = around.config().steward();
         this.intervalNanos = settings.scrubIntervalNanos();
         this.bytesPerSecond = settings.scrubBytesPerSecond();

@@ -32,7 +32,7 @@ public final class DamageSetup {
     private final Metrics metrics;
     private final Log log;
 
-    public DamageSetup(Surroundings around) {
+    public DamageSetup(MemberContext around) {
         this.config = around.config();
         this.disk = around.disk();
         this.dir = around.dir();

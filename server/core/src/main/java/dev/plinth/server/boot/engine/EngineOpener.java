@@ -11,9 +11,9 @@ import dev.plinth.server.config.FeatureGates.Gate;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
-import dev.plinth.server.memory.Allowance;
 import dev.plinth.server.memory.MemoryPlan;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.observability.ByteSizes;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
@@ -196,7 +196,7 @@ public final class EngineOpener {
                                 options.sortBytes()));
         parts.onClose("store", store);
         if (options.spillBytes() > 0) {
-            limitEvents(store, opener.share().of(MemoryShare.Kind.REQUESTS));
+            limitEvents(store, opener.quotas().of(StoreQuotas.Kind.REQUESTS));
         }
         store.compactor()
                 .observe(new SpaceLog(slot, store.compactor()::deletedEntries, clock, log));
@@ -312,19 +312,19 @@ public final class EngineOpener {
     }
 
     /** An event has its key twice, so those of a transaction that does not spill may be larger. */
-    private void limitEvents(KeyValueStore store, Allowance budget) {
+    private void limitEvents(KeyValueStore store, MemoryQuota budget) {
         store.watchHub()
                 .limitEvents(
                         2L * options.spillBytes(),
-                        () -> budget.totalBytes() == 0 ? Long.MAX_VALUE : budget.mostBytes());
+                        () -> budget.totalBytes() == 0 ? Long.MAX_VALUE : budget.maxBytes());
         store.watchHub().shareHeap(options.buildTurn(), bytes -> hasMemory(budget, bytes));
     }
 
-    private static boolean hasMemory(Allowance budget, long bytes) {
+    private static boolean hasMemory(MemoryQuota budget, long bytes) {
         if (budget.totalBytes() == 0 || bytes <= budget.limitBytes()) {
             return true;
         }
-        budget.fellShort();
+        budget.reportShortage();
         return false;
     }
 

@@ -19,9 +19,9 @@ import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
-import dev.plinth.server.memory.Allowance;
 import dev.plinth.server.memory.MemoryPlan;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.observability.Gauge;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
@@ -89,7 +89,7 @@ public record MemberCore(
      * @param removal runs when this member was removed from the cluster
      */
     public static MemberCore wire(
-            Surroundings around,
+            MemberContext around,
             StorePolicy policy,
             Engine engine,
             long heapBytes,
@@ -111,8 +111,8 @@ public record MemberCore(
         ReceivedSnapshots received =
                 new ReceivedSnapshots(
                         around.disk(), dir.snap(), log, around.metrics(), around.clock());
-        MemoryShare share = engine.opener().share();
-        received.limitBy(share::disk);
+        StoreQuotas quotas = engine.opener().quotas();
+        received.limitBy(quotas::disk);
         ApplyRecorder recorder =
                 new ApplyRecorder(
                         around.metrics(), clock, config.requests().warningApplyNanos(), log);
@@ -155,7 +155,7 @@ public record MemberCore(
                         new ClusterVersionMetric(around.metrics(), engine.membership()),
                         around,
                         removal);
-        LongSupplier logBytesMax = () -> share.disk().logBytesMax(quota.limitBytes());
+        LongSupplier logBytesMax = () -> quotas.disk().logBytesMax(quota.limitBytes());
         if (engine.opener().options().wal().isElastic()
                 && engine.found().log() instanceof WalEntryLog files) {
             files.wal().limitTo(logBytesMax);
@@ -214,7 +214,7 @@ public record MemberCore(
 
     /** Collects what the services for clients need. */
     public ServiceContext services(
-            Surroundings around,
+            MemberContext around,
             Engine engine,
             ClusterActions cluster,
             CallThreads threads,
@@ -224,21 +224,21 @@ public record MemberCore(
         ServerConfig.Requests requests = config.requests();
         Clock clock = around.clock();
         MemoryPlan plan = MemoryPlan.ofProcess();
-        MemoryShare share = engine.opener().share();
+        StoreQuotas quotas = engine.opener().quotas();
         MemoryBudget memory =
                 new MemoryBudget(
                         requests.memoryBytesMax().orElse(plan.budgetBytes()),
                         plan,
                         engine.lessor()::heapBytes,
-                        share);
+                        quotas);
         StoreMemory stored =
                 memory.isBounded()
-                        ? StoreMemory.of(engine.store(), plan, MemberCore::memoryBytes, share)
-                        : StoreMemory.unbounded(engine.store(), share);
+                        ? StoreMemory.of(engine.store(), plan, MemberCore::memoryBytes, quotas)
+                        : StoreMemory.unbounded(engine.store(), quotas);
         // The totals of the process. Only a policy that limits them charges anything.
-        share.of(MemoryShare.Kind.SETTINGS).outOf(plan::tenantSettingBytes);
-        share.of(MemoryShare.Kind.TOKENS).outOf(plan::tenantTokenBytes);
-        share.of(MemoryShare.Kind.CALLS).outOf(plan::tenantCallBytes);
+        quotas.of(StoreQuotas.Kind.SETTINGS).withTotal(plan::tenantSettingBytes);
+        quotas.of(StoreQuotas.Kind.TOKENS).withTotal(plan::tenantTokenBytes);
+        quotas.of(StoreQuotas.Kind.CALLS).withTotal(plan::tenantCallBytes);
         ServiceLimits limits =
                 new ServiceLimits(
                         (int) requests.requestBytesMax(),
@@ -313,7 +313,7 @@ public record MemberCore(
 
     private static AuthStore authStore(
             Engine engine,
-            Surroundings around,
+            MemberContext around,
             StorePolicy policy,
             RandomGenerator random,
             Passwords passwords)
@@ -334,7 +334,7 @@ public record MemberCore(
 
     private static Consensus consensus(
             Engine engine,
-            Surroundings around,
+            MemberContext around,
             StorePolicy policy,
             Consensus.Parts parts,
             MemberHooks hooks,
@@ -345,8 +345,8 @@ public record MemberCore(
         ServerConfig config = around.config();
         ServerConfig.Raft raft = config.raft();
         OpenedLog found = engine.found();
-        MemoryShare share = engine.opener().share();
-        Allowance logBytes = share.of(MemoryShare.Kind.LOG).outOf(plan::logBytes);
+        StoreQuotas quotas = engine.opener().quotas();
+        MemoryQuota logBytes = quotas.of(StoreQuotas.Kind.LOG).withTotal(plan::logBytes);
         try {
             return new Consensus(
                     new Consensus.Settings(
@@ -358,7 +358,7 @@ public record MemberCore(
                             raft.requestTimeoutNanos(),
                             engine.version(),
                             policy.mayBlockRaftLoop(),
-                            share.of(MemoryShare.Kind.FORWARDED).outOf(plan::proposalBytes),
+                            quotas.of(StoreQuotas.Kind.FORWARDED).withTotal(plan::proposalBytes),
                             logBytes,
                             new LogTruncator.Settings(
                                     engine.membership().localId(),
@@ -383,15 +383,15 @@ public record MemberCore(
         }
     }
 
-    private static LongSupplier catchUpBytes(ServerConfig.Raft raft, Allowance log) {
+    private static LongSupplier catchUpBytes(ServerConfig.Raft raft, MemoryQuota log) {
         long fixed = raft.catchUpBytes();
         if (fixed <= 0) {
             return log::limitBytes;
         }
-        return () -> log.isDivided() ? Math.min(fixed, log.limitBytes()) : fixed;
+        return () -> log.isShared() ? Math.min(fixed, log.limitBytes()) : fixed;
     }
 
-    private static LongSupplier spareBytes(ServerConfig.Raft raft, Allowance log, Engine engine) {
+    private static LongSupplier spareBytes(ServerConfig.Raft raft, MemoryQuota log, Engine engine) {
         LongSupplier most = catchUpBytes(raft, log);
         if (engine.opener().options().wal().isElastic()
                 && engine.found().log() instanceof WalEntryLog files) {

@@ -34,7 +34,7 @@ final class MemberHooks implements Consensus.Hooks {
             Engine engine,
             StorageVersionMonitor storageVersion,
             ClusterVersionMetric clusterVersion,
-            Surroundings around,
+            MemberContext around,
             Runnable removal) {
         Metrics metrics = around.metrics();
         this.clusterVersion = clusterVersion;

@@ -2,8 +2,8 @@ package dev.plinth.server.boot.extension;
 
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.server.replication.consensus.Consensus;
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param parts stops what is added to it, in the reverse order
  */
 public record OpenedMember(
-        Surroundings around,
+        MemberContext around,
         BackendSlot backend,
         PageDamage pageDamage,
         @Nullable WriteAheadLog wal,
@@ -45,7 +45,7 @@ public record OpenedMember(
         RunningParts parts) {
 
     public static OpenedMember of(
-            Surroundings around, Engine engine, MemberCore core, RunningParts parts) {
+            MemberContext around, Engine engine, MemberCore core, RunningParts parts) {
         return new OpenedMember(
                 around,
                 engine.backend(),

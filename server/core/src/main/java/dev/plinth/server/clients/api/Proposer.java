@@ -117,7 +117,7 @@ final class Proposer {
             throw RefusedException.of(EtcdError.REQUEST_TOO_LARGE);
         }
         // Every entry takes room in the log, also one that puts nothing.
-        if (length > SMALL_ENTRY_BYTES && !memory.share().disk().mayGrow()) {
+        if (length > SMALL_ENTRY_BYTES && !memory.quotas().disk().mayGrow()) {
             throw RefusedException.of(EtcdError.NO_SPACE);
         }
         memory.chargeWrite(entry.length + PROPOSAL_BYTES);

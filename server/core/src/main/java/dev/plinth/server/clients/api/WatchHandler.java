@@ -26,7 +26,7 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Flow;
 import dev.plinth.server.key.KeyBytes;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.observability.Counter;
 import dev.plinth.server.observability.Gauge;
 import dev.plinth.server.rpc.Call;
@@ -243,7 +243,7 @@ final class WatchHandler implements Call.Handler {
          * for that if it serves other stores too.
          */
         private void withHub(Runnable step) {
-            if (!context.memory().share().of(Kind.SHARED).isDivided()) {
+            if (!context.memory().quotas().of(Kind.SHARED).isShared()) {
                 step.run();
                 return;
             }

@@ -5,7 +5,7 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.clients.api.WatchOutbox.Events;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.budget.UnreadResponse;
+import dev.plinth.server.clients.budget.WatchResponseMemory;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.UnreadResponses;
 import dev.plinth.server.clients.encoding.EncodedResponse;
@@ -60,7 +60,7 @@ final class WatchSender {
     private final AtomicLong countedBytes = new AtomicLong();
 
     /** The memory of the part that is next, or that was sent last. */
-    private volatile @Nullable UnreadResponse unread;
+    private volatile @Nullable WatchResponseMemory unread;
 
     private volatile boolean waitsForConnection;
     private volatile boolean isClosed;
@@ -116,7 +116,7 @@ final class WatchSender {
 
     /** Whether the next part waits for its connection or for memory. Any thread. */
     boolean isWaiting() {
-        UnreadResponse charge = unread;
+        WatchResponseMemory charge = unread;
         return waitsForConnection || (charge != null && charge.isWaiting());
     }
 
@@ -160,9 +160,9 @@ final class WatchSender {
             giveUp(message, part, "a response must be shorter than 2 GiB");
             return null;
         }
-        UnreadResponse charge = unread;
+        WatchResponseMemory charge = unread;
         if (charge == null && countForConnection(part.memoryBytes())) {
-            charge = UnreadResponse.of(memory, part.memoryBytes(), wake);
+            charge = WatchResponseMemory.of(memory, part.memoryBytes(), wake);
             unread = charge;
         }
         if (isClosed) {
@@ -212,7 +212,7 @@ final class WatchSender {
     }
 
     private void releasePart() {
-        UnreadResponse charge = unread;
+        WatchResponseMemory charge = unread;
         if (charge != null) {
             charge.close();
         }

@@ -98,7 +98,7 @@ public final class ArrivingRequest extends Reservation {
         if (isCovered || waiting == null) {
             return true;
         }
-        if (tryHold(messageBytes)) {
+        if (tryAcquire(messageBytes)) {
             cover(connectionBytes);
             return true;
         }

@@ -1,11 +1,11 @@
 package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.memory.Allowance;
 import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.memory.MemoryPool;
-import dev.plinth.server.memory.MemoryShare;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.Collections;
 import java.util.EnumMap;
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Incoming requests and responses have a pool each. A call that holds memory for its request may
  * wait for that of its response, but never the other way round, so calls cannot block each other
  * for ever. Watchers and leases make both pools smaller, as the {@link MemoryPlan} says. So do
- * other stores in the process, through the {@link MemoryShare}.
+ * other stores in the process, through the {@link StoreQuotas}.
  *
  * <p>Charges are estimates of heap and network buffer memory. Any thread. A charge costs two atomic
  * additions, or nothing if there is no budget.
@@ -74,17 +74,17 @@ public final class MemoryBudget {
     private static final long AMPLE_BYTES = 512L << 20;
 
     private final long limitBytes;
-    private final MemoryShare share;
-    private final Allowance forRequests;
-    private final Allowance forUnreserved;
-    private final Allowance shared;
+    private final StoreQuotas quotas;
+    private final MemoryQuota forRequests;
+    private final MemoryQuota forUnreserved;
+    private final MemoryQuota shared;
     private final long incomingBytesMax;
     private final LongSupplier leaseBytes;
     private final MemoryPool incoming = new MemoryPool(this::incomingBytes, this::largestBytes);
     private final MemoryPool outgoing = new MemoryPool(this::outgoingBytes, this::largestBytes);
     private final Set<ArrivingRequest> arriving =
             Collections.synchronizedSet(new LinkedHashSet<>());
-    private final PausedClients paused = new PausedClients(this);
+    private final PausedClientEvictor paused = new PausedClientEvictor(this);
     private final Set<Runnable> backlogWaiters = ConcurrentHashMap.newKeySet();
     private final AtomicInteger secondsWithoutReserve = new AtomicInteger();
     private final AtomicLong backlog = new AtomicLong();
@@ -103,7 +103,7 @@ public final class MemoryBudget {
      * @param limitBytes 0 for no limit
      */
     public MemoryBudget(long limitBytes) {
-        this(limitBytes, limitBytes, limitBytes, () -> 0, new MemoryShare());
+        this(limitBytes, limitBytes, limitBytes, () -> 0, new StoreQuotas());
     }
 
     /**
@@ -113,14 +113,14 @@ public final class MemoryBudget {
      * @param leaseBytes how much of the heap the leases take now
      */
     public MemoryBudget(
-            long limitBytes, MemoryPlan plan, LongSupplier leaseBytes, MemoryShare share) {
+            long limitBytes, MemoryPlan plan, LongSupplier leaseBytes, StoreQuotas quotas) {
         // More writes than the queue of proposals takes would be refused there.
         this(
                 limitBytes,
                 Math.max(limitBytes, plan.sharedBytes()),
                 plan.proposalBytes(),
                 leaseBytes,
-                share);
+                quotas);
     }
 
     private MemoryBudget(
@@ -128,27 +128,28 @@ public final class MemoryBudget {
             long sharedBytes,
             long incomingBytesMax,
             LongSupplier leaseBytes,
-            MemoryShare share) {
+            StoreQuotas quotas) {
         if (limitBytes < 0) {
             throw new IllegalArgumentException("budget of " + limitBytes + " bytes");
         }
         this.limitBytes = limitBytes;
         this.seenBacklogBytesMax = limitBytes / BACKLOG_PARTS;
-        this.share = share;
+        this.quotas = quotas;
         this.incomingBytesMax = incomingBytesMax;
         this.leaseBytes = leaseBytes;
         for (Use use : Use.values()) {
             counts.put(use, new Counts(new AtomicLong(), new AtomicLong()));
         }
-        forRequests = share.of(Kind.REQUESTS).outOf(() -> limitBytes).watch(this::heldBytes);
+        forRequests =
+                quotas.of(Kind.REQUESTS).withTotal(() -> limitBytes).withUsage(this::heldBytes);
         forUnreserved =
-                share.of(Kind.UNRESERVED)
-                        .outOf(() -> limitBytes - limitBytes / INCOMING_PARTS)
-                        .watch(unreserved::get);
+                quotas.of(Kind.UNRESERVED)
+                        .withTotal(() -> limitBytes - limitBytes / INCOMING_PARTS)
+                        .withUsage(unreserved::get);
         shared =
-                share.of(Kind.SHARED)
-                        .outOf(() -> sharedBytes)
-                        .watch(() -> heldBytes() + lastingBytes());
+                quotas.of(Kind.SHARED)
+                        .withTotal(() -> sharedBytes)
+                        .withUsage(() -> heldBytes() + lastingBytes());
     }
 
     /** What calls have taken from both pools. */
@@ -181,15 +182,15 @@ public final class MemoryBudget {
         shared.refresh();
     }
 
-    private void fellShort() {
-        forRequests.fellShort();
-        forUnreserved.fellShort();
-        shared.fellShort();
+    private void reportShortage() {
+        forRequests.reportShortage();
+        forUnreserved.reportShortage();
+        shared.reportShortage();
     }
 
-    /** The allowances of this budget's store. */
-    public MemoryShare share() {
-        return share;
+    /** The quotas of this budget's store. */
+    public StoreQuotas quotas() {
+        return quotas;
     }
 
     private Counts of(Use use) {
@@ -235,7 +236,7 @@ public final class MemoryBudget {
 
     /** The same once other stores have given back what they hold. A call may wait for that. */
     long attainableBytes() {
-        return roomOf(shared.mostBytes(), forRequests.mostBytes());
+        return roomOf(shared.maxBytes(), forRequests.maxBytes());
     }
 
     private long roomOf(long sharedBytes, long requestBytes) {
@@ -268,7 +269,7 @@ public final class MemoryBudget {
     /** Counts a refusal, and returns its error. */
     RefusedException refusal(Use use, long bytes, String why) {
         of(use).refusals().incrementAndGet();
-        fellShort();
+        reportShortage();
         return RefusedException.of(
                 EtcdError.MEMORY_BUDGET_EXCEEDED,
                 "memory budget exceeded: " + use.label() + " of " + bytes + " bytes, " + why);
@@ -279,7 +280,7 @@ public final class MemoryBudget {
         return arriving;
     }
 
-    PausedClients paused() {
+    PausedClientEvictor paused() {
         return paused;
     }
 
@@ -325,7 +326,7 @@ public final class MemoryBudget {
         outgoing.secondPassed();
         paused.secondPassed();
         if (waitingCalls() > 0) {
-            fellShort();
+            reportShortage();
         }
         // The limit may have grown without any release.
         wakeBacklogWaiters();
@@ -482,7 +483,7 @@ public final class MemoryBudget {
         }
         backlogWaiters.add(waiter);
         planSecond();
-        fellShort();
+        reportShortage();
         // A release may have missed the waiter.
         return isBacklogBelowHalf();
     }

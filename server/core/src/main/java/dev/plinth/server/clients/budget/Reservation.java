@@ -2,7 +2,7 @@ package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.memory.MemoryPool;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.CompletableFuture;
@@ -19,21 +19,21 @@ import org.jspecify.annotations.Nullable;
 public sealed class Reservation implements AutoCloseable permits ArrivingRequest {
     private static final AtomicLongFieldUpdater<Reservation> HELD =
             AtomicLongFieldUpdater.newUpdater(Reservation.class, "held");
-    private static final AtomicLongFieldUpdater<Reservation> OVERDRAWN =
-            AtomicLongFieldUpdater.newUpdater(Reservation.class, "overdrawn");
+    private static final AtomicLongFieldUpdater<Reservation> OVERCOMMITTED =
+            AtomicLongFieldUpdater.newUpdater(Reservation.class, "overcommitted");
     private static final long CLOSED = -1;
 
     /**
-     * An overdraft counts among the bytes that no reservation covers, whose limit is divided
-     * between all stores. That limit is meant for network buffers. With this weight, all overdrafts
-     * of the process take less than a quarter of the budget from the heap.
+     * Overcommitted memory counts among the bytes that no reservation covers, whose limit is
+     * divided between all stores. That limit is meant for network buffers. With this weight, all of
+     * it in the process takes less than a quarter of the budget from the heap.
      */
-    private static final int OVERDRAFT_WEIGHT = 3;
+    private static final int OVERCOMMIT_WEIGHT = 3;
 
     final MemoryBudget memory;
     private final Use use;
     private volatile long held;
-    private volatile long overdrawn;
+    private volatile long overcommitted;
     private volatile @Nullable Wait latestWait;
     private volatile boolean dependsOnClient;
 
@@ -43,7 +43,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /** Makes sure that at least this much is held. Otherwise, returns false and holds nothing. */
-    public boolean tryHold(long bytes) {
+    public boolean tryAcquire(long bytes) {
         if (!memory.isBounded() || bytes <= held) {
             return true;
         }
@@ -56,8 +56,8 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
-     * Like {@link #tryHold}, for a call that cannot wait. It passes those that do, and keeps what
-     * it has if the rest does not fit.
+     * Like {@link #tryAcquire}, for a call that cannot wait. It passes those that do, and keeps
+     * what it has if the rest does not fit.
      */
     public boolean tryGrowTo(long bytes) {
         long before = Math.max(held, 0);
@@ -72,32 +72,32 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
-     * Like {@link #tryGrowTo}, but what the pool lacks may be overdrawn until this is closed. So
-     * slow receivers of other responses do not make it fail.
+     * Like {@link #tryGrowTo}, but what the pool lacks may be overcommitted until this is closed.
+     * So slow receivers of other responses do not make it fail.
      */
-    public boolean tryOverdrawTo(long bytes) {
+    public boolean tryOvercommitTo(long bytes) {
         if (tryGrowTo(bytes)) {
-            overdraw(0);
+            overcommit(0);
             return true;
         }
         long lacking = bytes - Math.max(held, 0);
-        if (lacking <= overdrawn) {
+        if (lacking <= overcommitted) {
             return true;
         }
-        if (!memory.fitsUnreserved(OVERDRAFT_WEIGHT * (lacking - overdrawn))) {
-            memory.share().of(Kind.UNRESERVED).fellShort();
+        if (!memory.fitsUnreserved(OVERCOMMIT_WEIGHT * (lacking - overcommitted))) {
+            memory.quotas().of(Kind.UNRESERVED).reportShortage();
             return false;
         }
-        overdraw(lacking);
+        overcommit(lacking);
         if (held == CLOSED) {
-            overdraw(0);
+            overcommit(0);
         }
         return true;
     }
 
-    /** Like {@link #tryOverdrawTo}, for a request that is on the heap already. */
-    public void holdArrived(long bytes) throws RefusedException {
-        if (!tryOverdrawTo(bytes)) {
+    /** Like {@link #tryOvercommitTo}, for a request that is on the heap already. */
+    public void acquireArrived(long bytes) throws RefusedException {
+        if (!tryOvercommitTo(bytes)) {
             throw tooManyWait(bytes);
         }
     }
@@ -117,12 +117,12 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         return Math.max(held, 0);
     }
 
-    private void overdraw(long bytes) {
-        if (bytes != overdrawn) {
-            long more = bytes - OVERDRAWN.getAndSet(this, bytes);
-            var _ = memory.chargeUnreserved(OVERDRAFT_WEIGHT * more);
+    private void overcommit(long bytes) {
+        if (bytes != overcommitted) {
+            long more = bytes - OVERCOMMITTED.getAndSet(this, bytes);
+            var _ = memory.chargeUnreserved(OVERCOMMIT_WEIGHT * more);
             // The metrics show the true size, under its true use.
-            memory.count(Use.REQUESTS, -OVERDRAFT_WEIGHT * more);
+            memory.count(Use.REQUESTS, -OVERCOMMIT_WEIGHT * more);
             memory.count(use, more);
         }
     }
@@ -145,7 +145,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
-     * Waits for an amount that {@link #tryHold} did not get. One of the callbacks runs, possibly
+     * Waits for an amount that {@link #tryAcquire} did not get. One of the callbacks runs, possibly
      * within this call, unless this is closed first. They must not take long.
      */
     public void await(long bytes, Runnable granted, Consumer<RefusedException> refused) {
@@ -165,8 +165,8 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /** Blocks until this much is held. */
-    public void hold(long bytes) throws RefusedException, InterruptedException {
-        if (tryHold(bytes)) {
+    public void acquire(long bytes) throws RefusedException, InterruptedException {
+        if (tryAcquire(bytes)) {
             return;
         }
         CompletableFuture<Long> over = new CompletableFuture<>();
@@ -183,7 +183,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
 
     /**
      * Says that from now on, this call's client decides how long the memory is held. If it stops
-     * reading while others wait, its call ends; see {@link PausedClients}.
+     * reading while others wait, its call ends; see {@link PausedClientEvictor}.
      */
     public void dependsOn(Call call) {
         if (memory.isBounded() && !dependsOnClient) {
@@ -228,7 +228,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     @Override
     public void close() {
         give(HELD.getAndSet(this, CLOSED));
-        overdraw(0);
+        overcommit(0);
         if (dependsOnClient) {
             memory.paused().remove(this);
         }

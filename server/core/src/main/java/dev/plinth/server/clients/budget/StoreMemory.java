@@ -5,10 +5,10 @@ import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.memory.Allowance;
 import dev.plinth.server.memory.MemoryPlan;
-import dev.plinth.server.memory.MemoryShare;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 import java.util.Locale;
@@ -33,7 +33,7 @@ public final class StoreMemory {
         private final LongSupplier usedBytes;
         private final long limitBytesMin;
         private final LongSupplier findLimit;
-        private final Allowance allowance;
+        private final MemoryQuota quota;
         private final AtomicLong refusals = new AtomicLong();
         private volatile long totalBytes = -1;
 
@@ -43,13 +43,13 @@ public final class StoreMemory {
                 LongSupplier usedBytes,
                 long limitBytesMin,
                 LongSupplier findLimit,
-                Allowance allowance) {
+                MemoryQuota quota) {
             this.label = label;
             this.complaint = complaint;
             this.usedBytes = usedBytes;
             this.limitBytesMin = limitBytesMin;
             this.findLimit = findLimit;
-            this.allowance = allowance.outOf(this::totalBytes);
+            this.quota = quota.withTotal(this::totalBytes);
         }
 
         public String label() {
@@ -62,7 +62,7 @@ public final class StoreMemory {
 
         /** The limit; 0 if there is none. */
         public long limitBytes() {
-            return allowance.limitBytes();
+            return quota.limitBytes();
         }
 
         private long totalBytes() {
@@ -79,10 +79,10 @@ public final class StoreMemory {
 
         private boolean isFull() {
             long used = usedBytes();
-            if (used < limitBytesMin && !allowance.isDivided()) {
+            if (used < limitBytesMin && !quota.isShared()) {
                 return false;
             }
-            allowance.refresh();
+            quota.refresh();
             long limit = limitBytes();
             return limit > 0 && used >= limit;
         }
@@ -96,7 +96,7 @@ public final class StoreMemory {
     }
 
     private final KeyValueStore store;
-    private final MemoryShare share;
+    private final StoreQuotas quotas;
     private final Part index;
     private final Part leases;
 
@@ -105,9 +105,9 @@ public final class StoreMemory {
             long indexBytesMin,
             LongSupplier indexBytes,
             long leaseBytes,
-            MemoryShare share) {
+            StoreQuotas quotas) {
         this.store = store;
-        this.share = share;
+        this.quotas = quotas;
         index =
                 new Part(
                         "index",
@@ -118,8 +118,8 @@ public final class StoreMemory {
                         indexBytes,
                         // The plan leaves as much again for free blocks, which only this store can
                         // reuse.
-                        share.of(Kind.INDEX)
-                                .watch(() ->
+                        quotas.of(Kind.INDEX)
+                                .withUsage(() ->
                                         Math.max(
                                                 store.indexUsedBytes(),
                                                 store.indexMemoryBytes() / 2)));
@@ -131,7 +131,7 @@ public final class StoreMemory {
                         store.lessor()::heapBytes,
                         0,
                         () -> leaseBytes,
-                        share.of(Kind.LEASES).watch(store.lessor()::heapBytes));
+                        quotas.of(Kind.LEASES).withUsage(store.lessor()::heapBytes));
     }
 
     /**
@@ -140,22 +140,22 @@ public final class StoreMemory {
      * @param memoryBytes returns the memory of the machine or container; may be slow
      */
     public static StoreMemory of(
-            KeyValueStore store, MemoryPlan plan, LongSupplier memoryBytes, MemoryShare share) {
+            KeyValueStore store, MemoryPlan plan, LongSupplier memoryBytes, StoreQuotas quotas) {
         return new StoreMemory(
                 store,
                 MemoryPlan.INDEX_BYTES_MIN,
                 () -> plan.indexBytes(memoryBytes.getAsLong()),
                 plan.leaseBytes(),
-                share);
+                quotas);
     }
 
     public static StoreMemory unbounded(KeyValueStore store) {
-        return unbounded(store, new MemoryShare());
+        return unbounded(store, new StoreQuotas());
     }
 
     /** Limits only the use of the disk. */
-    public static StoreMemory unbounded(KeyValueStore store, MemoryShare share) {
-        return new StoreMemory(store, 0, () -> 0, 0, share);
+    public static StoreMemory unbounded(KeyValueStore store, StoreQuotas quotas) {
+        return new StoreMemory(store, 0, () -> 0, 0, quotas);
     }
 
     public List<Part> parts() {
@@ -202,12 +202,12 @@ public final class StoreMemory {
 
     /** Whether puts are refused because other stores need the rest of the disk. */
     public boolean isDiskShort() {
-        return !share.disk().mayGrow();
+        return !quotas.disk().mayGrow();
     }
 
     /** Whether the store is behind a leader's snapshot for which the disk has no room. */
     public boolean lacksSnapshot(long appliedIndex) {
-        return share.disk().lacksSnapshot(appliedIndex);
+        return quotas.disk().lacksSnapshot(appliedIndex);
     }
 
     /** Whether new leases, and puts with a lease, are refused. */

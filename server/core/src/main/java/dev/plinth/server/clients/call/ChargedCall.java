@@ -73,7 +73,8 @@ public final class ChargedCall implements Call.Listener {
         long bytes = (isContender ? CONTENDER_BYTES : CALL_BYTES) + call.headers().bytes();
         Status refusal = charge(bytes, isRenewal);
         if (refusal != null && exempt != null) {
-            return new SpareCall(call, handler, exempt, quota.spareRoom(), refusal).start(bytes);
+            return new SpareCall(call, handler, exempt, quota.reservedCapacity(), refusal)
+                    .start(bytes);
         }
         if (passes(refusal)) {
             if (isRenewal || isContender) {
@@ -94,9 +95,9 @@ public final class ChargedCall implements Call.Listener {
     }
 
     /** Returns the refusal if there is no room. */
-    private @Nullable Status charge(long bytes, boolean isVital) {
+    private @Nullable Status charge(long bytes, boolean isExempt) {
         try {
-            quota.charge(bytes, isVital);
+            quota.charge(bytes, isExempt);
             heldBytes += bytes;
             return null;
         } catch (RefusedException refused) {
@@ -133,7 +134,7 @@ public final class ChargedCall implements Call.Listener {
 
     @Override
     public void message(byte[] array, int offset, int length) {
-        if (!isContender || passes(charge(CONTENDER_COPIES * length, /* isVital= */ false))) {
+        if (!isContender || passes(charge(CONTENDER_COPIES * length, /* isExempt= */ false))) {
             inner.message(array, offset, length);
         }
     }

@@ -4,7 +4,7 @@ import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.encoding.ErrorMapping;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
@@ -45,7 +45,7 @@ public abstract class Receiver extends PinnedCall {
     private boolean isRefused;
 
     protected Receiver(Call call, MemoryBudget memory) {
-        super(call, memory.isBounded() && memory.share().of(Kind.SHARED).isDivided());
+        super(call, memory.isBounded() && memory.quotas().of(Kind.SHARED).isShared());
         this.memory = memory;
     }
 
@@ -183,7 +183,7 @@ public abstract class Receiver extends PinnedCall {
         Reservation own = new Reservation(memory, MemoryBudget.Use.REQUESTS);
         uncovered = own;
         try {
-            own.holdArrived(bytes);
+            own.acquireArrived(bytes);
             return true;
         } catch (RefusedException reason) {
             refuseCall(reason);

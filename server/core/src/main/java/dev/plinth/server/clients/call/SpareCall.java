@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.call;
 
-import dev.plinth.server.clients.budget.SpareRoom;
+import dev.plinth.server.clients.budget.ReservedCapacity;
 import dev.plinth.server.rpc.Call;
 import io.grpc.Status;
 import java.util.function.LongSupplier;
@@ -8,15 +8,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A call with one request, beyond its keyspace's limit of open calls. It waits in the {@link
- * SpareRoom} for its request, and its method starts only if that is exempt. For the call's loop.
+ * ReservedCapacity} for its request, and its method starts only if that is exempt. For the call's
+ * loop.
  */
 final class SpareCall implements Call.Listener {
     private final Call call;
     private final Call.Handler handler;
     private final ExemptRequests exempt;
-    private final SpareRoom room;
+    private final ReservedCapacity room;
     private final Status refusal;
-    private SpareRoom.@Nullable Place place;
+    private ReservedCapacity.@Nullable Slot place;
     private byte @Nullable [] request;
     private Call.Listener inner = Call.Listener.NONE;
 
@@ -24,7 +25,7 @@ final class SpareCall implements Call.Listener {
             Call call,
             Call.Handler handler,
             ExemptRequests exempt,
-            SpareRoom room,
+            ReservedCapacity room,
             Status refusal) {
         this.call = call;
         this.handler = handler;
@@ -104,7 +105,7 @@ final class SpareCall implements Call.Listener {
         try {
             inner.ended();
         } finally {
-            SpareRoom.Place kept = place;
+            ReservedCapacity.Slot kept = place;
             if (kept != null && inner instanceof PinnedCall pinned) {
                 place = null;
                 pinned.whenDropped(() -> room.leave(kept));

@@ -28,7 +28,7 @@ public final class StreamMemory implements AutoCloseable {
      */
     public boolean tryReserve(long bytes) {
         held.shrinkTo(bytes);
-        return holdsAny() ? held.tryGrowTo(bytes) : held.tryHold(bytes);
+        return holdsAny() ? held.tryGrowTo(bytes) : held.tryAcquire(bytes);
     }
 
     public boolean holdsAny() {

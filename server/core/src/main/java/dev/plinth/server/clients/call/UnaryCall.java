@@ -248,7 +248,7 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
      * @return false if the call waits or was refused. Drop all that was read for it
      */
     public boolean reserve(long bytes, Runnable retry) {
-        if (bytes == 0 || responseMemory().tryHold(bytes)) {
+        if (bytes == 0 || responseMemory().tryAcquire(bytes)) {
             return true;
         }
         endTurn(/* isMeasured= */ false);
@@ -262,9 +262,9 @@ public abstract class UnaryCall extends SingleRequest implements ArrivingRequest
         return bytes <= 0 || responseMemory().tryGrowTo(bytes);
     }
 
-    /** The same, beyond the budget if necessary; see {@link Reservation#tryOverdrawTo}. */
-    public boolean tryOverdraw(long bytes) {
-        return bytes <= 0 || responseMemory().tryOverdrawTo(bytes);
+    /** The same, beyond the budget if necessary; see {@link Reservation#tryOvercommitTo}. */
+    public boolean tryOvercommit(long bytes) {
+        return bytes <= 0 || responseMemory().tryOvercommitTo(bytes);
     }
 
     private Reservation responseMemory() {

@@ -82,7 +82,7 @@ final class OwnCalls {
         }
         try {
             if (more > 0) {
-                quota.charge(more, /* isVital= */ false);
+                quota.charge(more, /* isExempt= */ false);
             } else {
                 quota.release(-more);
             }

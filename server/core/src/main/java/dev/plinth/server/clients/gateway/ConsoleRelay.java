@@ -103,7 +103,8 @@ public final class ConsoleRelay implements DispatchedHttp {
                     "Open the whole address that plinth ctl console has printed.\n");
         } else if (request.method().equals(HttpMethod.POST) && CALLS.contains(uri)) {
             return new Body(
-                    HttpGateway.ofMessages(Objects.requireNonNull(Routes.method(uri))), response);
+                    HttpGateway.ofMessages(Objects.requireNonNull(GatewayRoutes.method(uri))),
+                    response);
         } else if (request.method().equals(HttpMethod.GET) && PAGES.contains(uri)) {
             background.execute(() -> page(uri, response));
         } else {

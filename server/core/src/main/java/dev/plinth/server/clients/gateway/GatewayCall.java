@@ -46,7 +46,7 @@ final class GatewayCall implements Exchange {
 
     private final Function<LocalCall.Caller, LocalCall> starter;
     private final JsonResponses json;
-    private final Dialect dialect;
+    private final JsonDialect dialect;
     private final HttpResponder responder;
     private final Executor loop;
     private final Executor background;
@@ -56,7 +56,7 @@ final class GatewayCall implements Exchange {
     private final Message requestPrototype;
     private final boolean manyRequests;
     private final boolean manyResponses;
-    private final ConnectionRoom room;
+    private final ConnectionPacer pacer;
     private final BodyMemory body;
     private final BodyMemory.Owner bodyOwner = new BodyOwner();
 
@@ -91,7 +91,7 @@ final class GatewayCall implements Exchange {
             Function<LocalCall.Caller, LocalCall> starter,
             MethodDescriptor<Message, Message> method,
             JsonResponses json,
-            Dialect dialect,
+            JsonDialect dialect,
             HttpResponder responder,
             Executor loop,
             Executor background,
@@ -106,7 +106,7 @@ final class GatewayCall implements Exchange {
         this.dialect = dialect;
         this.background = background;
         this.parsers = parsers;
-        this.room = new ConnectionRoom(responder, loop);
+        this.pacer = new ConnectionPacer(responder, loop);
 
         this.responder = responder;
         this.loop = loop;
@@ -301,7 +301,7 @@ final class GatewayCall implements Exchange {
     @Override
     public void writable() {
         LocalCall present = call;
-        room.writable();
+        pacer.writable();
         if (awaitingRoom && present != null) {
             awaitingRoom = false;
             present.readResponse();
@@ -338,7 +338,7 @@ final class GatewayCall implements Exchange {
     private void stop() {
         setOver();
         body.release();
-        room.end();
+        pacer.end();
     }
 
     private void shortMessage(EncodedResponse message) {
@@ -376,7 +376,7 @@ final class GatewayCall implements Exchange {
                 responder.announce(size, manyResponses);
             }
         });
-        json.write(encoded, room, pieces);
+        json.write(encoded, pacer, pieces);
     }
 
     /** Writes a long response, on a thread that may block. */
@@ -385,7 +385,7 @@ final class GatewayCall implements Exchange {
         try {
             Pieces pieces = new Pieces();
             if (message.isPaced()) {
-                json.write(message, room, pieces);
+                json.write(message, pacer, pieces);
             } else {
                 writeAnnounced(message.toByteArray(), pieces);
             }

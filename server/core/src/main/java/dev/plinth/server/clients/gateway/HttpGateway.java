@@ -68,7 +68,7 @@ public final class HttpGateway implements DispatchedHttp {
     private final StatusEndpoints endpoints;
     private final HttpOptions options;
     private final BooleanSupplier isAuthEnabled;
-    private final Dialect dialect;
+    private final JsonDialect dialect;
     private final List<HttpPages> sites;
     private final JsonShape.Shapes shapes = new JsonShape.Shapes();
     private final EventLoopThrottle turns = newTurns();
@@ -95,7 +95,7 @@ public final class HttpGateway implements DispatchedHttp {
         this.sites = List.copyOf(sites);
         this.services = services;
         this.endpoints = endpoints;
-        this.dialect = new Dialect(() -> endpoints.runsAs(CompatVersion.V3_5));
+        this.dialect = new JsonDialect(() -> endpoints.runsAs(CompatVersion.V3_5));
         this.options = options;
         this.isAuthEnabled = isAuthEnabled;
     }
@@ -152,11 +152,11 @@ public final class HttpGateway implements DispatchedHttp {
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         String path = uri.path();
-        if (options.gatewayEnabled() && Routes.PREFIX.equals(path + "/")) {
-            CleanPath.redirect(Routes.PREFIX, request.method(), uri, response);
+        if (options.gatewayEnabled() && GatewayRoutes.PREFIX.equals(path + "/")) {
+            CleanPath.redirect(GatewayRoutes.PREFIX, request.method(), uri, response);
             return HttpConnection.IgnoredBody.INSTANCE;
         }
-        if (options.gatewayEnabled() && Routes.isGatewayPath(path)) {
+        if (options.gatewayEnabled() && GatewayRoutes.isGatewayPath(path)) {
             if (identity != null && namesUser(identity)) {
                 HttpConnection.refuse(
                         response,
@@ -188,7 +188,7 @@ public final class HttpGateway implements DispatchedHttp {
         String path = new QueryStringDecoder(request.uri()).path();
         boolean isAllowed =
                 options.gatewayEnabled()
-                        && Routes.isGatewayPath(path)
+                        && GatewayRoutes.isGatewayPath(path)
                         && CleanPath.of(path).equals(path)
                         && (identity == null
                                 ? options.allowsHost(
@@ -213,7 +213,7 @@ public final class HttpGateway implements DispatchedHttp {
             String path,
             HttpResponder response,
             Executor loop) {
-        MethodDescriptor<?, ?> method = Routes.method(path);
+        MethodDescriptor<?, ?> method = GatewayRoutes.method(path);
         if (method == null) {
             refuse(
                     response,

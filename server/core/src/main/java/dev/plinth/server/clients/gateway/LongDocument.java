@@ -31,7 +31,7 @@ final class LongDocument {
     }
 
     /** Call this on the loop. */
-    void parseOn(Executor pool, Dialect dialect, Message prototype) {
+    void parseOn(Executor pool, JsonDialect dialect, Message prototype) {
         try {
             pool.execute(() -> parse(dialect, prototype));
         } catch (RejectedExecutionException _) {
@@ -44,7 +44,7 @@ final class LongDocument {
         text = null;
     }
 
-    private void parse(Dialect dialect, Message prototype) {
+    private void parse(JsonDialect dialect, Message prototype) {
         byte[] present = text;
         if (present == null) {
             return;

@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.policy;
 
-import dev.plinth.server.clients.budget.SpareRoom;
+import dev.plinth.server.clients.budget.ReservedCapacity;
 import dev.plinth.server.state.result.RefusedException;
 
 /**
@@ -17,9 +17,9 @@ public interface CallQuota {
     /**
      * Charges what a call holds until its end.
      *
-     * @param isVital whether it keeps leases alive
+     * @param isExempt whether it keeps leases alive
      */
-    default void charge(long bytes, boolean isVital) throws RefusedException {}
+    default void charge(long bytes, boolean isExempt) throws RefusedException {}
 
     default void release(long bytes) {}
 
@@ -29,7 +29,7 @@ public interface CallQuota {
     }
 
     /** For the health checks and compactions that {@link #charge} refuses. */
-    default SpareRoom spareRoom() {
-        return new SpareRoom(() -> 0);
+    default ReservedCapacity reservedCapacity() {
+        return new ReservedCapacity(() -> 0);
     }
 }

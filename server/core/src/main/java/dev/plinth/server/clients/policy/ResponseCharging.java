@@ -30,7 +30,7 @@ public interface ResponseCharging {
         boolean tryReserve(long bytes);
 
         /** The same, beyond the budget if necessary. */
-        boolean tryOverdraw(long bytes);
+        boolean tryOvercommit(long bytes);
     }
 
     /** How many writes that return one pair may go without an estimate at a time. */

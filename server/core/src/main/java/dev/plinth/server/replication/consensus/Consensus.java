@@ -19,7 +19,7 @@ import dev.plinth.raft.WireForm;
 import dev.plinth.server.agent.RaftWaker;
 import dev.plinth.server.agent.TimerBudget;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.memory.MemoryQuota;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.RaftLoggerAdapter;
 import dev.plinth.server.replication.leadership.FastFailover;
@@ -71,8 +71,8 @@ public final class Consensus implements AutoCloseable {
             long requestTimeoutNanos,
             MemberVersion version,
             boolean drivesWorkers,
-            Allowance waiting,
-            Allowance backlog,
+            MemoryQuota waiting,
+            MemoryQuota backlog,
             LogTruncator.Settings snapshots) {}
 
     /**
@@ -257,7 +257,7 @@ public final class Consensus implements AutoCloseable {
         removalShutdown = new RemovalShutdown(inbox, hooks::removedFromCluster);
         ApplyBacklog backlog = new ApplyBacklog(node, recovered.entries(), settings.backlog());
         // The two overlap: entries are stored before they are applied.
-        settings.backlog().watch(() -> Math.max(backlog.sharedBytes(), storage.bytes()));
+        settings.backlog().withUsage(() -> Math.max(backlog.sharedBytes(), storage.bytes()));
         forwarded =
                 new ForwardedProposals(
                         node,

@@ -3,7 +3,7 @@ package dev.plinth.server.replication.proposals;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.RawNode;
-import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.memory.MemoryQuota;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -27,7 +27,7 @@ public final class ApplyBacklog {
     }
 
     private final RawNode node;
-    private final Allowance allowance;
+    private final MemoryQuota quota;
     private final Deque<Batch> batches = new ArrayDeque<>();
     private final Deque<Batch> unused = new ArrayDeque<>();
     private long bytes;
@@ -40,9 +40,9 @@ public final class ApplyBacklog {
     /**
      * @param found the entries in the log at the start
      */
-    public ApplyBacklog(RawNode node, List<Entry> found, Allowance allowance) {
+    public ApplyBacklog(RawNode node, List<Entry> found, MemoryQuota quota) {
         this.node = node;
-        this.allowance = allowance;
+        this.quota = quota;
         List<Entry> unapplied =
                 found.stream().filter(entry -> entry.index() > node.appliedIndex()).toList();
         if (!unapplied.isEmpty()) {
@@ -53,14 +53,14 @@ public final class ApplyBacklog {
     /** How many bytes this member may propose now; not positive if its proposals must wait. */
     public long room() {
         forgetApplied();
-        long bytesMax = allowance.limitBytes();
+        long bytesMax = quota.limitBytes();
         return Math.min(bytesMax / 2 - ownBytes, bytesMax - bytes - arrivingBytes);
     }
 
     /** Whether there is room for a forwarded proposal. If so, it counts from now on. */
     public boolean admitsProposal(Message proposal) {
         forgetApplied();
-        if (bytes - ownBytes + arrivingBytes >= allowance.limitBytes() / 2) {
+        if (bytes - ownBytes + arrivingBytes >= quota.limitBytes() / 2) {
             return false;
         }
         arrivingBytes += bytesOf(proposal.entries());
@@ -70,7 +70,7 @@ public final class ApplyBacklog {
     /** Whether there is room for a leader's append. If so, it counts from now on. */
     public boolean admitsAppend(Message append) {
         forgetApplied();
-        if (bytes + arrivingBytes >= allowance.limitBytes()
+        if (bytes + arrivingBytes >= quota.limitBytes()
                 && !append.entries().isEmpty()
                 && canApply()) {
             return false;
@@ -102,9 +102,9 @@ public final class ApplyBacklog {
     public void turnEnded() {
         arrivingBytes = 0;
         forgetApplied();
-        if (allowance.isDivided() && publishedBytes != bytes) {
+        if (quota.isShared() && publishedBytes != bytes) {
             publishedBytes = bytes;
-            allowance.refresh();
+            quota.refresh();
         }
     }
 

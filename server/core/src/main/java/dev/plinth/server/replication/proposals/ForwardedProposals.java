@@ -4,7 +4,7 @@ import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RawNode;
-import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.memory.MemoryQuota;
 import dev.plinth.server.observability.Log;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -42,7 +42,7 @@ public final class ForwardedProposals {
     private final Predicate<Message> fitsIntoLog;
     private final long waitNanosMax;
     private final Consumer<Message> raft;
-    private final Allowance allowance;
+    private final MemoryQuota quota;
     private final Log log;
     private final Deque<Forwarded> queue = new ArrayDeque<>();
     private final AtomicLong dropped = new AtomicLong();
@@ -64,20 +64,20 @@ public final class ForwardedProposals {
      *
      * @param fitsIntoLog whether the log has room for a proposal; if so, it is passed on next
      * @param raft passes a message to the node
-     * @param allowance further proposals are dropped while the waiting ones take this much
+     * @param quota further proposals are dropped while the waiting ones take this much
      */
     public ForwardedProposals(
             RawNode node,
             Predicate<Message> fitsIntoLog,
             Consumer<Message> raft,
-            Allowance allowance,
+            MemoryQuota quota,
             long waitNanosMax,
             Log log) {
         this.node = node;
         this.fitsIntoLog = fitsIntoLog;
         this.waitNanosMax = waitNanosMax;
         this.raft = raft;
-        this.allowance = allowance.watch(() -> publishedBytes);
+        this.quota = quota.withUsage(() -> publishedBytes);
         this.log = log;
     }
 
@@ -112,11 +112,11 @@ public final class ForwardedProposals {
 
     private void publish() {
         publishedBytes = bytes;
-        allowance.refresh();
+        quota.refresh();
     }
 
     private boolean isFull() {
-        return bytes >= allowance.limitBytes();
+        return bytes >= quota.limitBytes();
     }
 
     public int entries() {

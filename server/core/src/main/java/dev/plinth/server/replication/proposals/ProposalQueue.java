@@ -5,7 +5,7 @@ import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
 import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.memory.MemoryQuota;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Clock;
@@ -34,7 +34,7 @@ public final class ProposalQueue {
     private static final long APPEND_BYTES_MAX = 4L << 20;
 
     /**
-     * A follower forwards this part of its allowance at a time. The leader keeps all of that for
+     * A follower forwards this part of its quota at a time. The leader keeps all of that for
      * forwarded proposals, which is enough for four followers and their last entries.
      */
     private static final int WINDOW_PARTS = 8;
@@ -56,19 +56,18 @@ public final class ProposalQueue {
      * Creates an empty queue.
      *
      * @param isRemoved whether this member was removed from the cluster
-     * @param allowance new proposals are refused while the waiting ones take its total. If the disk
-     *     of a sole member hangs, they stay here after their callers have timed out
+     * @param quota new proposals are refused while the waiting ones take its total. If the disk of
+     *     a sole member hangs, they stay here after their callers have timed out
      */
     public ProposalQueue(
-            WaitRegistry waiters, BooleanSupplier isRemoved, Clock clock, Allowance allowance) {
+            WaitRegistry waiters, BooleanSupplier isRemoved, Clock clock, MemoryQuota quota) {
         this.waiters = waiters;
         this.window =
-                new ForwardingWindow(
-                        waiters::isWaiting, () -> allowance.limitBytes() / WINDOW_PARTS);
+                new ForwardingWindow(waiters::isWaiting, () -> quota.limitBytes() / WINDOW_PARTS);
         this.isRemoved = isRemoved;
         this.clock = clock;
         // The budget for requests has charged them, and is divided between stores already.
-        this.waitingBytesMax = allowance.totalBytes();
+        this.waitingBytesMax = quota.totalBytes();
     }
 
     /**

@@ -12,7 +12,7 @@ import dev.plinth.pagestore.options.Options;
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
-import dev.plinth.server.memory.DiskShare;
+import dev.plinth.server.memory.DiskQuota;
 import dev.plinth.server.observability.Buckets;
 import dev.plinth.server.observability.ByteSizes;
 import dev.plinth.server.observability.Histogram;
@@ -68,7 +68,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
     private final Histogram syncSeconds;
     private final Histogram totalSeconds;
     private final AtomicLong received = new AtomicLong();
-    private volatile Supplier<DiskShare> share = () -> DiskShare.UNLIMITED;
+    private volatile Supplier<DiskQuota> diskQuota = () -> DiskQuota.UNLIMITED;
 
     public ReceivedSnapshots(Disk disk, Path folder, Log log, Metrics metrics, Clock clock) {
         this.disk = disk;
@@ -88,8 +88,8 @@ public final class ReceivedSnapshots implements SnapshotSink {
     }
 
     /** Lets a transfer fail rather than take the room that other stores need. */
-    public void limitBy(Supplier<DiskShare> newShare) {
-        share = newShare;
+    public void limitBy(Supplier<DiskQuota> newQuota) {
+        diskQuota = newQuota;
     }
 
     public Path path(long index) {
@@ -174,7 +174,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
         }
 
         private void flush() throws IOException {
-            if (!share.get().mayReceive(announcedIndex, length)) {
+            if (!diskQuota.get().mayReceive(announcedIndex, length)) {
                 throw new IOException(
                         temporary + ": the rest of the disk is kept for the other stores");
             }

@@ -5,8 +5,8 @@ import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.options.LockWait;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.memory.Allowance;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.observability.Log;
 import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
@@ -27,7 +27,7 @@ public final class BackendOpener {
     private final Clock clock;
     private final PageDamage damage;
     private final Log log;
-    private final MemoryShare share = new MemoryShare();
+    private final StoreQuotas quotas = new StoreQuotas();
 
     public BackendOpener(
             ServerConfig config,
@@ -45,15 +45,15 @@ public final class BackendOpener {
     }
 
     /** The memory of the store whose files this opens. */
-    public MemoryShare share() {
-        return share;
+    public StoreQuotas quotas() {
+        return quotas;
     }
 
     private void limitBuffer(Backend backend) {
-        Allowance buffer =
-                share.of(MemoryShare.Kind.WRITE_BUFFER)
-                        .outOf(backend::usualBufferBytesMax)
-                        .watch(backend::bufferedHeapBytes);
+        MemoryQuota buffer =
+                quotas.of(StoreQuotas.Kind.WRITE_BUFFER)
+                        .withTotal(backend::usualBufferBytesMax)
+                        .withUsage(backend::bufferedHeapBytes);
         backend.limitBuffer(() -> {
             buffer.refresh();
             return buffer.limitBytes();

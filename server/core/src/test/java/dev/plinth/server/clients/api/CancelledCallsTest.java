@@ -21,8 +21,8 @@ import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.policy.LimitedCalls;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.memory.Allowance;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.result.RefusedException;
@@ -85,17 +85,17 @@ final class CancelledCallsTest {
     }
 
     private void shareTheProcess() {
-        memory.share()
+        memory.quotas()
                 .of(Kind.SHARED)
-                .divideBy(
-                        new Allowance.Account() {
+                .shareThrough(
+                        new MemoryQuota.Allocation() {
                             @Override
                             public long limitBytes() {
                                 return BUDGET_BYTES;
                             }
 
                             @Override
-                            public long mostBytes() {
+                            public long maxBytes() {
                                 return BUDGET_BYTES;
                             }
 
@@ -103,7 +103,7 @@ final class CancelledCallsTest {
                             public void refresh() {}
 
                             @Override
-                            public void fellShort() {}
+                            public void reportShortage() {}
                         });
     }
 

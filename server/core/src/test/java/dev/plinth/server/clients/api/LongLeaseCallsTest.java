@@ -170,7 +170,7 @@ final class LongLeaseCallsTest {
 
     private Reservation allMemory() {
         Reservation all = new Reservation(memory, Use.READS);
-        assertThat(all.tryHold(memory.largestBytes())).isTrue();
+        assertThat(all.tryAcquire(memory.largestBytes())).isTrue();
         return all;
     }
 

@@ -34,7 +34,7 @@ import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.clients.policy.ClientPolicy;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.replication.member.Proposal;
@@ -93,7 +93,7 @@ public final class ServiceSurroundings implements AutoCloseable {
     LongSupplier clock = System::nanoTime;
 
     final Path file;
-    final MemoryShare share = new MemoryShare();
+    final StoreQuotas quotas = new StoreQuotas();
     final Backend backend;
     public final KeyValueStore store;
     public ServiceContext context;
@@ -142,7 +142,7 @@ public final class ServiceSurroundings implements AutoCloseable {
                         new AlarmStore(backend),
                         auth,
                         new BackendQuota(-1, () -> 0),
-                        StoreMemory.unbounded(store, share),
+                        StoreMemory.unbounded(store, quotas),
                         ClientPolicy.UNLIMITED,
                         /* servesAsLearner= */ false,
                         new OtherStores());

@@ -304,7 +304,7 @@ final class SmallRequestsTest {
         store(1, 1);
         FakeCall call = call(outdatedUpdate());
         try (Reservation lists = new Reservation(memory, Use.READS)) {
-            assertThat(lists.tryHold(memory.largestBytes())).isTrue();
+            assertThat(lists.tryAcquire(memory.largestBytes())).isTrue();
             store(1, LARGE_BYTES);
             applyProposal();
 

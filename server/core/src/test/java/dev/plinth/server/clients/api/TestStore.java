@@ -5,7 +5,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
-import dev.plinth.server.memory.DiskShare;
+import dev.plinth.server.memory.DiskQuota;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.rpc.MethodTable;
 import dev.plinth.server.testing.FakeMember;
@@ -35,8 +35,8 @@ public final class TestStore implements AutoCloseable {
 
     /** Makes it refuse puts, as a keyspace does on a disk that is nearly full. */
     public void fillDisk() {
-        around.share.limitDisk(
-                new DiskShare() {
+        around.quotas.limitDisk(
+                new DiskQuota() {
                     @Override
                     public boolean mayGrow() {
                         return false;

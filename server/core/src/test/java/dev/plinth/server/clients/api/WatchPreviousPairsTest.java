@@ -228,7 +228,7 @@ class WatchPreviousPairsTest {
             var _ = put(1, 10_000);
             Stream stream = new Stream(create());
             Stream leaving = new Stream(create());
-            assertThat(unread.tryHold(memory.largestBytes())).isTrue();
+            assertThat(unread.tryAcquire(memory.largestBytes())).isTrue();
             long next = put(1, VALUE_BYTES);
             around.serveWatches(pool);
             assertThat(stream.events().size()).isOne();
@@ -252,7 +252,7 @@ class WatchPreviousPairsTest {
         try (Reservation lists = new Reservation(memory, Use.READS)) {
             var _ = put(1, VALUE_BYTES);
             Stream stream = new Stream(create());
-            assertThat(lists.tryHold(memory.largestBytes())).isTrue();
+            assertThat(lists.tryAcquire(memory.largestBytes())).isTrue();
             var _ = put(1, VALUE_BYTES);
             around.serveWatches(pool);
             stream.assertHasPreviousValues(1);

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.memory.MemoryPlan;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,12 +20,12 @@ class MemoryBudgetTest {
     private final MemoryPlan plan = new MemoryPlan(88 * MIB);
     private long leaseBytes;
     private final MemoryBudget memory =
-            new MemoryBudget(plan.budgetBytes(), plan, () -> leaseBytes, new MemoryShare());
+            new MemoryBudget(plan.budgetBytes(), plan, () -> leaseBytes, new StoreQuotas());
     private final List<String> told = new ArrayList<>();
 
     private Reservation read(long bytes) {
         Reservation reserved = new Reservation(memory, Use.READS);
-        if (!reserved.tryHold(bytes)) {
+        if (!reserved.tryAcquire(bytes)) {
             reserved.await(
                     bytes, () -> told.add("granted"), why -> told.add("" + why.getMessage()));
         }
@@ -75,11 +75,11 @@ class MemoryBudgetTest {
     @Test
     void requestsAndResponsesDoNotWaitForEachOther() throws RefusedException {
         memory.chargeWrite(30 * MIB);
-        assertThat(new Reservation(memory, Use.REQUESTS).tryHold(MIB)).isFalse();
-        assertThat(new Reservation(memory, Use.READS).tryHold(MIB)).isTrue();
+        assertThat(new Reservation(memory, Use.REQUESTS).tryAcquire(MIB)).isFalse();
+        assertThat(new Reservation(memory, Use.READS).tryAcquire(MIB)).isTrue();
         assertThatThrownBy(() -> memory.chargeWrite(5 * MIB)).hasMessageContaining("write of");
         memory.releaseWrite(30 * MIB);
-        assertThat(new Reservation(memory, Use.REQUESTS).tryHold(MIB)).isTrue();
+        assertThat(new Reservation(memory, Use.REQUESTS).tryAcquire(MIB)).isTrue();
     }
 
     @Test
@@ -125,7 +125,7 @@ class MemoryBudgetTest {
         budget.chargeWrite(Long.MAX_VALUE);
         budget.chargeWatcher(Long.MAX_VALUE);
         assertThat(budget.tryChargeBacklog(Use.WATCHES, MIB)).isTrue();
-        assertThat(new Reservation(budget, Use.READS).tryHold(Long.MAX_VALUE)).isTrue();
+        assertThat(new Reservation(budget, Use.READS).tryAcquire(Long.MAX_VALUE)).isTrue();
         assertThat(Use.values()).allMatch(use -> budget.chargedBytes(use) == 0);
     }
 

@@ -17,7 +17,7 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.pagestore.Database;
 import dev.plinth.server.memory.MemoryPlan;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.LinuxDisk;
 import java.nio.file.Path;
@@ -60,7 +60,7 @@ final class StoreMemoryTest {
 
     @Test
     void fullIndexRefusesPutsButNotDeletes() throws RefusedException {
-        StoreMemory memory = StoreMemory.of(store, PLAN, () -> 128 * MEBIBYTE, new MemoryShare());
+        StoreMemory memory = StoreMemory.of(store, PLAN, () -> 128 * MEBIBYTE, new StoreQuotas());
         for (int i = 0; i < 7; i++) {
             put(i, (int) MEBIBYTE, 0);
         }
@@ -85,7 +85,7 @@ final class StoreMemoryTest {
 
     @Test
     void nodesThatOnlyWaitForAReaderDoNotFillTheIndex() throws RefusedException {
-        StoreMemory memory = StoreMemory.of(store, PLAN, () -> 128 * MEBIBYTE, new MemoryShare());
+        StoreMemory memory = StoreMemory.of(store, PLAN, () -> 128 * MEBIBYTE, new StoreQuotas());
         try (ReadView _ = store.read()) {
             for (int i = 0; store.indexMemoryBytes() < 10 * MEBIBYTE; i++) {
                 put(i, 100, 0);
@@ -99,7 +99,7 @@ final class StoreMemoryTest {
     void fullLeasesRefuseOnlyWhatAddsToThemUntilOneEnds() throws RefusedException {
         StoreMemory memory =
                 StoreMemory.of(
-                        store, new MemoryPlan(30_000), () -> 128 * MEBIBYTE, new MemoryShare());
+                        store, new MemoryPlan(30_000), () -> 128 * MEBIBYTE, new StoreQuotas());
         Lessor lessor = store.lessor();
         lessor.grant(LEASE, 100, 0);
         for (int again = 0; again < 3; again++) {

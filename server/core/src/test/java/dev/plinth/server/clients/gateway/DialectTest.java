@@ -18,9 +18,9 @@ import org.junit.jupiter.params.provider.ValueSource;
  * expectations come from that library's source.
  */
 class DialectTest {
-    private static final Dialect OLD = new Dialect(() -> true);
+    private static final JsonDialect OLD = new JsonDialect(() -> true);
 
-    private static Message parse(Dialect dialect, String document) throws JsonSyntaxException {
+    private static Message parse(JsonDialect dialect, String document) throws JsonSyntaxException {
         return dialect.parse(
                 document.replace('\'', '"').getBytes(UTF_8), TxnRequest.getDefaultInstance());
     }
@@ -34,7 +34,8 @@ class DialectTest {
         Status status = Status.NOT_FOUND.withDescription("gone");
 
         assertThat(text(OLD.error(status))).isEqualTo("{'error':'gone','code':5,'message':'gone'}");
-        assertThat(text(Dialect.CURRENT.error(status))).isEqualTo("{'code':5,'message':'gone'}");
+        assertThat(text(JsonDialect.CURRENT.error(status)))
+                .isEqualTo("{'code':5,'message':'gone'}");
     }
 
     @Test
@@ -44,7 +45,7 @@ class DialectTest {
         assertThat(text(OLD.streamError(status)))
                 .isEqualTo(
                         "{'error':{'grpc_code':1,'http_code':408,'http_status':'Request Timeout','code':1,'message':'gone'}}\n");
-        assertThat(text(Dialect.CURRENT.streamError(status)))
+        assertThat(text(JsonDialect.CURRENT.streamError(status)))
                 .isEqualTo("{'error':{'code':1,'message':'gone'}}\n");
     }
 
@@ -64,8 +65,8 @@ class DialectTest {
                     {'success':[{'request_put':{'key':[]},'request_range':{}}]} | {'success':[{'request_put':{}}]}
                     """)
     void requestThatOnly35TakesMeansWhatItDoesThere(String old, String usual) throws Exception {
-        assertThat(parse(OLD, old)).isEqualTo(parse(Dialect.CURRENT, usual));
-        assertThatThrownBy(() -> parse(Dialect.CURRENT, old))
+        assertThat(parse(OLD, old)).isEqualTo(parse(JsonDialect.CURRENT, usual));
+        assertThatThrownBy(() -> parse(JsonDialect.CURRENT, old))
                 .isInstanceOf(JsonSyntaxException.class);
     }
 

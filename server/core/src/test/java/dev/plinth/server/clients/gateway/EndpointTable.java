@@ -52,9 +52,9 @@ public final class EndpointTable {
 
     /** The paths at which the gateway serves a call. */
     private static List<String> gatewayPaths(String call) {
-        return Routes.METHODS.entrySet().stream()
+        return GatewayRoutes.METHODS.entrySet().stream()
                 .filter(route -> route.getValue().getFullMethodName().equals(call))
-                .map(route -> Routes.PREFIX + route.getKey())
+                .map(route -> GatewayRoutes.PREFIX + route.getKey())
                 .sorted()
                 .toList();
     }

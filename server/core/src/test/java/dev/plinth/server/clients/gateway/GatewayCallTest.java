@@ -50,7 +50,7 @@ final class GatewayCallTest {
                         (MethodDescriptor<Message, Message>) method,
                         new JsonResponses(
                                 WatchResponse.getDescriptor(), true, new JsonShape.Shapes()),
-                        Dialect.CURRENT,
+                        JsonDialect.CURRENT,
                         response,
                         Runnable::run,
                         Runnable::run,
@@ -114,7 +114,7 @@ final class GatewayCallTest {
                         HttpGateway.ofMessages(KVGrpc.getPutMethod()),
                         new JsonResponses(
                                 PutResponse.getDescriptor(), false, new JsonShape.Shapes()),
-                        Dialect.CURRENT,
+                        JsonDialect.CURRENT,
                         response,
                         Runnable::run,
                         Runnable::run,

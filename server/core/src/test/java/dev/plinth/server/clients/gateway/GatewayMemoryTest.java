@@ -64,7 +64,7 @@ final class GatewayMemoryTest {
                             HttpGateway.ofMessages(WatchGrpc.getWatchMethod()),
                             new JsonResponses(
                                     WatchResponse.getDescriptor(), true, new JsonShape.Shapes()),
-                            Dialect.CURRENT,
+                            JsonDialect.CURRENT,
                             response,
                             loop::add,
                             Runnable::run,

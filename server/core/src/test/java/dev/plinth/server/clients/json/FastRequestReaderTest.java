@@ -9,7 +9,7 @@ import com.google.protobuf.util.JsonFormat;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.clients.api.InsightCalls;
-import dev.plinth.server.clients.gateway.Routes;
+import dev.plinth.server.clients.gateway.GatewayRoutes;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
 import java.util.List;
@@ -37,7 +37,7 @@ class FastRequestReaderTest {
                             .split(" "));
 
     static Stream<Message> requestsOfAllRoutes() {
-        return Routes.methods()
+        return GatewayRoutes.methods()
                 .filter(method -> !InsightCalls.SERVICE.equals(method.getServiceName()))
                 .map(MethodDescriptor::getRequestMarshaller)
                 .map(marshaller -> (PrototypeMarshaller<?>) marshaller)

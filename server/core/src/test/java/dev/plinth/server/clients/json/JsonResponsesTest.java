@@ -17,7 +17,7 @@ import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.encoding.ResponsePacer;
-import dev.plinth.server.clients.gateway.Routes;
+import dev.plinth.server.clients.gateway.GatewayRoutes;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
 import java.io.ByteArrayOutputStream;
@@ -46,7 +46,7 @@ class JsonResponsesTest {
     }
 
     static Stream<Message> responsesOfAllRoutes() {
-        return Routes.methods()
+        return GatewayRoutes.methods()
                 .filter(method -> !InsightCalls.SERVICE.equals(method.getServiceName()))
                 .map(MethodDescriptor::getResponseMarshaller)
                 .map(marshaller -> (PrototypeMarshaller<?>) marshaller)

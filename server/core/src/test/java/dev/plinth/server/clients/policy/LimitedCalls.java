@@ -28,7 +28,7 @@ public final class LimitedCalls implements ClientPolicy, CallQuota {
     }
 
     @Override
-    public void charge(long bytes, boolean isVital) throws RefusedException {
+    public void charge(long bytes, boolean isExempt) throws RefusedException {
         if (usedBytes.addAndGet(bytes) > limitBytes) {
             release(bytes);
             throw RefusedException.of(EtcdError.MEMORY_BUDGET_EXCEEDED, "memory budget exceeded");

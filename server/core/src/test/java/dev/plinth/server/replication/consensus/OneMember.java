@@ -12,7 +12,7 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.memory.MemoryQuota;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.EntryProposal;
 import dev.plinth.server.state.cluster.ClusterMember;
@@ -192,8 +192,8 @@ public final class OneMember implements AutoCloseable {
                                     TIMEOUT_NANOS,
                                     MemberVersion.fixed(CompatVersion.V3_7),
                                     drivesWorkers,
-                                    Allowance.of(WAITING_BYTES),
-                                    Allowance.of(BACKLOG_BYTES),
+                                    MemoryQuota.of(WAITING_BYTES),
+                                    MemoryQuota.of(BACKLOG_BYTES),
                                     new LogTruncator.Settings(
                                             localId,
                                             10,

@@ -7,7 +7,7 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
-import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.memory.MemoryQuota;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.testing.QuietLog;
 import java.util.ArrayList;
@@ -28,7 +28,7 @@ final class ForwardedProposalsTest {
                         leader,
                         _ -> !isLogBehind,
                         message -> appended.addAll(message.entries()),
-                        Allowance.of(2 * ENTRY_BYTES),
+                        MemoryQuota.of(2 * ENTRY_BYTES),
                         MessageReceiver.PROPOSAL_WAIT_NANOS_MAX,
                         QuietLog.create());
     }

@@ -10,7 +10,7 @@ import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Ready;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.memory.MemoryQuota;
 import dev.plinth.server.replication.consensus.OneMember;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
@@ -23,7 +23,7 @@ final class ProposalQueueTest {
     private final WaitRegistry waiters = new WaitRegistry();
     private final OneMember.ManualClock clock = new OneMember.ManualClock();
     private final ProposalQueue queue =
-            new ProposalQueue(waiters, () -> false, clock, Allowance.of(2 * ENTRY_BYTES));
+            new ProposalQueue(waiters, () -> false, clock, MemoryQuota.of(2 * ENTRY_BYTES));
     private long lastId;
 
     private boolean offer() {

@@ -5,8 +5,8 @@ import dev.plinth.keyspaces.replica.ReplicaNetwork;
 import dev.plinth.raft.WireForm;
 import dev.plinth.server.agent.TimerBudget;
 import dev.plinth.server.boot.engine.Engine;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.engine.MemberCore;
-import dev.plinth.server.boot.engine.Surroundings;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.config.ServerConfig;
@@ -193,7 +193,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
 
     @Override
     public Attachment attach(
-            Surroundings around, Engine engine, MemberCore core, RunningParts parts) {
+            MemberContext around, Engine engine, MemberCore core, RunningParts parts) {
         Consensus consensus = core.consensus();
         consensus.allowQuiescence();
         consensus.shareTicks(tickBudget);

@@ -12,11 +12,13 @@ import java.lang.constant.ClassDesc;
 enum AdmissionBug {
     /** Calls wait for the memory of clients that have paused, until they are refused. */
     PAUSED_CLIENTS_KEEP_THEIR_MEMORY(
-            "budget.MemoryBudget", "secondPassed", withoutCall("PausedClients", "secondPassed")),
+            "budget.MemoryBudget",
+            "secondPassed",
+            withoutCall("PausedClientEvictor", "secondPassed")),
 
     /** A client that reads slowly through a large window counts as paused. */
     SLOW_READER_EARNS_NO_TIME(
-            "budget.PausedClients$Holder", "earn", PlantedBug.atStart(CodeBuilder::return_)),
+            "budget.PausedClientEvictor$Holder", "earn", PlantedBug.atStart(CodeBuilder::return_)),
 
     /** A range stream holds far more than its part, as if it did not know the size. */
     STREAM_RESERVES_FOR_THE_WORST_CASE("api.RangeStream$Output", "trySend", maxForMin()),

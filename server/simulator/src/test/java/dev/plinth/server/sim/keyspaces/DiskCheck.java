@@ -5,7 +5,7 @@ import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.Replica;
-import dev.plinth.server.memory.DiskShare;
+import dev.plinth.server.memory.DiskQuota;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.walio.io.FileStatus;
@@ -63,9 +63,9 @@ final class DiskCheck {
         Path folder = ReplicaNemesis.folder(process.machine);
         Map<Path, Long> charges = new HashMap<>();
         for (Replica replica : process.view().replicas()) {
-            DiskShare share = replica.services().memory().share().disk();
-            share.measure();
-            charges.put(replica.opened().around().dir().root(), share.usedBytes());
+            DiskQuota diskQuota = replica.services().memory().quotas().disk();
+            diskQuota.measure();
+            charges.put(replica.opened().around().dir().root(), diskQuota.usedBytes());
         }
         for (Tenant tenant : process.world.tenants()) {
             Keyspace keyspace = process.world.catalog().byClusterId(tenant.clusterId);

@@ -17,7 +17,7 @@ import dev.plinth.keyspaces.replica.ReplicaNetwork;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.AgentRunner;
 import dev.plinth.server.boot.WholeMember;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
@@ -81,7 +81,7 @@ final class KeyspaceProcess {
 
     private final int life;
     private final WholeMember member;
-    private final Surroundings around;
+    private final MemberContext around;
     private final MemberCatalog catalog;
     private final ControllerState view;
     private final Queue<Runnable> linkTasks = new ArrayDeque<>();
@@ -97,9 +97,9 @@ final class KeyspaceProcess {
         disk = machine.disk();
         life = machine.life();
         member = machine.up();
-        Surroundings main = member.opened().around();
+        MemberContext main = member.opened().around();
         around =
-                new Surroundings(
+                new MemberContext(
                         main.config(),
                         main.dir(),
                         disk,

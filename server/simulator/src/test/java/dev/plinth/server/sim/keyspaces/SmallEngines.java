@@ -6,9 +6,9 @@ import dev.plinth.keyspaces.memory.ReplicaEngines;
 import dev.plinth.mvcc.backend.BackendOptions;
 import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.engine.Engine;
-import dev.plinth.server.boot.engine.Surroundings;
+import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.lifecycle.RunningParts;
-import dev.plinth.server.memory.MemoryShare;
+import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.walio.WritePath;
@@ -40,18 +40,18 @@ final class SmallEngines implements ReplicaEngines {
     private final KeyspaceProcess process;
     private final KeyspaceEngines real;
 
-    SmallEngines(KeyspaceProcess process, Surroundings main) {
+    SmallEngines(KeyspaceProcess process, MemberContext main) {
         this.process = process;
         // The main store keeps its own memory, whose limits another check knows.
-        MemoryShare memory = new MemoryShare();
-        for (MemoryShare.Kind kind : MemoryShare.Kind.values()) {
+        StoreQuotas memory = new StoreQuotas();
+        for (StoreQuotas.Kind kind : StoreQuotas.Kind.values()) {
             memory.of(kind)
-                    .outOf(() ->
-                            kind == MemoryShare.Kind.SHARED ? SHARED_MEMORY_BYTES : MEMORY_BYTES);
+                    .withTotal(() ->
+                            kind == StoreQuotas.Kind.SHARED ? SHARED_MEMORY_BYTES : MEMORY_BYTES);
         }
         real =
                 new KeyspaceEngines(
-                        new Surroundings(
+                        new MemberContext(
                                 main.config(),
                                 main.dir(),
                                 sharedDisk(),
@@ -110,7 +110,7 @@ final class SmallEngines implements ReplicaEngines {
     }
 
     @Override
-    public long totalBytes(MemoryShare.Kind kind) {
+    public long totalBytes(StoreQuotas.Kind kind) {
         return real.totalBytes(kind);
     }
 

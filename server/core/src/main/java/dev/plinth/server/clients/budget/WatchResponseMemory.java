@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * counts as backlog if there is room, so that events do not wait behind lists. Otherwise it waits
  * like the response of a range. Any thread.
  */
-public final class UnreadResponse implements AutoCloseable {
+public final class WatchResponseMemory implements AutoCloseable {
     /** The limit of the backlog is not exact, so it must not get amounts that matter alone. */
     private static final long BACKLOG_BYTES_MAX = 8L << 20;
 
@@ -26,13 +26,13 @@ public final class UnreadResponse implements AutoCloseable {
      *
      * @param waited runs when a wait is over, possibly within this call; must not take long
      */
-    public static UnreadResponse of(MemoryBudget memory, long bytes, Runnable waited) {
-        UnreadResponse response = new UnreadResponse(memory);
+    public static WatchResponseMemory of(MemoryBudget memory, long bytes, Runnable waited) {
+        WatchResponseMemory response = new WatchResponseMemory(memory);
         response.ask(bytes, waited);
         return response;
     }
 
-    private UnreadResponse(MemoryBudget memory) {
+    private WatchResponseMemory(MemoryBudget memory) {
         this.memory = memory;
         this.reservation = new Reservation(memory, Use.READS);
     }
@@ -40,7 +40,7 @@ public final class UnreadResponse implements AutoCloseable {
     private void ask(long bytes, Runnable waited) {
         if (bytes <= BACKLOG_BYTES_MAX && memory.tryChargeBacklog(Use.WATCHES, bytes)) {
             backlogBytes.set(bytes);
-        } else if (!reservation.tryHold(bytes)) {
+        } else if (!reservation.tryAcquire(bytes)) {
             isWaiting = true;
             reservation.await(bytes, () -> endWait(null, waited), why -> endWait(why, waited));
         }

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Maps paths of the JSON gateway to methods. All of them use POST. */
-public final class Routes {
+public final class GatewayRoutes {
     /** The prefix of all paths. */
     static final String PREFIX = "/v3/";
 
@@ -84,7 +84,7 @@ public final class Routes {
                     Map.entry("election/observe", ElectionGrpc.getObserveMethod()),
                     Map.entry("election/resign", ElectionGrpc.getResignMethod()));
 
-    private Routes() {}
+    private GatewayRoutes() {}
 
     /** The method for a path; null if there is none. */
     static @Nullable MethodDescriptor<?, ?> method(String path) {

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-final class PausedClientsTest {
+final class PausedClientEvictorTest {
     private static final int MIB = 1 << 20;
 
     /** Three responses of 1 MiB fit into it. */
@@ -25,7 +25,7 @@ final class PausedClientsTest {
         FakeCall call = new FakeCall(KVGrpc.getRangeMethod());
         call.isReady = false;
         Reservation held = new Reservation(memory, Use.READS);
-        assertThat(held.tryHold(bytes)).isTrue();
+        assertThat(held.tryAcquire(bytes)).isTrue();
         held.dependsOn(call);
         return call;
     }

@@ -9,7 +9,7 @@ import java.util.concurrent.Executor;
  * Lets a thread that writes a long response wait until the connection has accepted most of the
  * data. Only one thread may wait at a time. Everything else runs on the connection's event loop.
  */
-final class ConnectionRoom implements ResponsePacer {
+final class ConnectionPacer implements ResponsePacer {
     private final HttpResponder response;
     private final Executor loop;
 
@@ -18,7 +18,7 @@ final class ConnectionRoom implements ResponsePacer {
     private volatile boolean isOver;
     private final Backpressure room = new Backpressure(() -> isReady, () -> isOver);
 
-    ConnectionRoom(HttpResponder response, Executor loop) {
+    ConnectionPacer(HttpResponder response, Executor loop) {
         this.response = response;
         this.loop = loop;
     }

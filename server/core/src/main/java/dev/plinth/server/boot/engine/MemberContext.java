@@ -13,5 +13,5 @@ import dev.plinth.walio.io.Disk;
  * @param disk reads and writes their files
  * @param metrics where parts register their metrics
  */
-public record Surroundings(
+public record MemberContext(
         ServerConfig config, DataDir dir, Disk disk, Clock clock, Metrics metrics, Log log) {}

@@ -15,9 +15,9 @@ import java.util.function.BooleanSupplier;
  *
  * @param isOld whether the member runs as 3.5 at the moment; a usual call does not ask
  */
-record Dialect(BooleanSupplier isOld) {
+record JsonDialect(BooleanSupplier isOld) {
     /** That of etcd 3.6 and later. */
-    static final Dialect CURRENT = new Dialect(() -> false);
+    static final JsonDialect CURRENT = new JsonDialect(() -> false);
 
     Message parse(byte[] document, Message prototype) throws JsonSyntaxException {
         return JsonMapping.parse(document, prototype, isOld);

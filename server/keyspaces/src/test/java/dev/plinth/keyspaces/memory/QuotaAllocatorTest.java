@@ -3,14 +3,14 @@ package dev.plinth.keyspaces.memory;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.plinth.keyspaces.memory.MemoryDivision.Loan;
+import dev.plinth.keyspaces.memory.QuotaAllocator.Reclaimable;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.Reservation;
-import dev.plinth.server.memory.Allowance;
 import dev.plinth.server.memory.MemoryPlan;
-import dev.plinth.server.memory.MemoryShare;
-import dev.plinth.server.memory.MemoryShare.Kind;
+import dev.plinth.server.memory.MemoryQuota;
+import dev.plinth.server.memory.StoreQuotas;
+import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -22,27 +22,27 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class MemoryDivisionTest {
+class QuotaAllocatorTest {
     private static final long MIB = 1 << 20;
     private static final long TOTAL = 1024 * MIB;
 
     private static final class Store {
         long used;
-        final Allowance allowance = Allowance.of(TOTAL).watch(() -> used);
+        final MemoryQuota quota = MemoryQuota.of(TOTAL).withUsage(() -> used);
 
         void use(long bytes) {
             used = bytes;
-            allowance.refresh();
+            quota.refresh();
         }
 
         void flood() {
-            use(allowance.limitBytes());
+            use(quota.limitBytes());
         }
     }
 
     private final Store main = new Store();
     private final Queue<Runnable> timer = new ArrayDeque<>();
-    private final MemoryDivision division = new MemoryDivision(main.allowance, TOTAL, timer::add);
+    private final QuotaAllocator allocator = new QuotaAllocator(main.quota, TOTAL, timer::add);
 
     private void pass(int seconds) {
         for (int i = 0; i < seconds && !timer.isEmpty(); i++) {
@@ -53,7 +53,7 @@ class MemoryDivisionTest {
     private List<Store> keyspaces(int count) {
         List<Store> stores = Stream.generate(Store::new).limit(count).toList();
         stores.forEach(store ->
-                division.add(store.allowance, new Loan(() -> store.used, () -> store.use(0))));
+                allocator.add(store.quota, new Reclaimable(() -> store.used, () -> store.use(0))));
         return stores;
     }
 
@@ -62,8 +62,8 @@ class MemoryDivisionTest {
         List<Store> stores = keyspaces(1000);
         stores.getFirst().flood();
         assertThat(stores.getFirst().used).isGreaterThan(TOTAL * 7 / 10);
-        assertThat(stores.getLast().allowance.limitBytes()).isGreaterThan(TOTAL / 12);
-        assertThat(main.allowance.limitBytes()).isGreaterThan(TOTAL / 7);
+        assertThat(stores.getLast().quota.limitBytes()).isGreaterThan(TOTAL / 12);
+        assertThat(main.quota.limitBytes()).isGreaterThan(TOTAL / 7);
     }
 
     @Test
@@ -73,11 +73,11 @@ class MemoryDivisionTest {
         SplittableRandom random = new SplittableRandom(1);
         for (int i = 0; i < 3000; i++) {
             Store store = stores.get(random.nextInt(stores.size()));
-            store.use(random.nextInt(4) == 0 ? 0 : store.allowance.limitBytes());
+            store.use(random.nextInt(4) == 0 ? 0 : store.quota.limitBytes());
             assertThat(stores.stream().mapToLong(each -> each.used).sum())
                     .isLessThanOrEqualTo(TOTAL);
-            assertThat(store.allowance.limitBytes()).isGreaterThanOrEqualTo(TOTAL / 8 / 256);
-            assertThat(main.allowance.limitBytes()).isGreaterThanOrEqualTo(TOTAL / 16);
+            assertThat(store.quota.limitBytes()).isGreaterThanOrEqualTo(TOTAL / 8 / 256);
+            assertThat(main.quota.limitBytes()).isGreaterThanOrEqualTo(TOTAL / 16);
         }
     }
 
@@ -88,18 +88,18 @@ class MemoryDivisionTest {
         SplittableRandom random = new SplittableRandom(seed);
         int greedFrom = 1 << random.nextInt(10);
         List<Store> stores = new ArrayList<>();
-        while (stores.size() < 1000 && division.canGuarantee(stores.size() + 1)) {
+        while (stores.size() < 1000 && allocator.canGuarantee(stores.size() + 1)) {
             stores.addAll(keyspaces(1));
             if (stores.size() >= greedFrom) {
                 Store greedy = stores.get(random.nextInt(stores.size()));
-                greedy.use(Math.max(greedy.used, greedy.allowance.limitBytes()));
+                greedy.use(Math.max(greedy.used, greedy.quota.limitBytes()));
             }
             long stated = TOTAL / Math.max(64, 16 * stores.size());
-            assertThat(stores.getLast().allowance.limitBytes()).isGreaterThanOrEqualTo(stated);
+            assertThat(stores.getLast().quota.limitBytes()).isGreaterThanOrEqualTo(stated);
         }
         assertThat(stores.size()).isGreaterThanOrEqualTo(greedFrom);
         stores.add(main);
-        stores.forEach(store -> store.use(Math.max(store.used, store.allowance.limitBytes())));
+        stores.forEach(store -> store.use(Math.max(store.used, store.quota.limitBytes())));
         assertThat(main.used).isGreaterThanOrEqualTo(TOTAL / 16);
         assertThat(stores.stream().mapToLong(each -> each.used).sum()).isLessThanOrEqualTo(TOTAL);
     }
@@ -112,18 +112,18 @@ class MemoryDivisionTest {
         List<Store> greedy = stores.subList(0, greedyCount);
         Store modest = stores.getLast();
         greedy.forEach(Store::flood);
-        modest.allowance.fellShort();
+        modest.quota.reportShortage();
         for (int second = 0; second < 6; second++) {
-            greedy.forEach(each -> each.allowance.fellShort());
+            greedy.forEach(each -> each.quota.reportShortage());
             pass(1);
-            greedy.forEach(each -> each.use(Math.max(each.used, each.allowance.limitBytes())));
+            greedy.forEach(each -> each.use(Math.max(each.used, each.quota.limitBytes())));
         }
-        assertThat(modest.allowance.limitBytes()).isGreaterThan(TOTAL * 7 / 10 / (greedyCount + 1));
+        assertThat(modest.quota.limitBytes()).isGreaterThan(TOTAL * 7 / 10 / (greedyCount + 1));
 
         stores.forEach(store -> store.use(0));
-        pass(MemoryDivision.RATIONED_SECONDS + 1);
+        pass(QuotaAllocator.RATIONED_SECONDS + 1);
         assertThat(timer).isEmpty();
-        assertThat(modest.allowance.limitBytes()).isEqualTo(modest.allowance.mostBytes());
+        assertThat(modest.quota.limitBytes()).isEqualTo(modest.quota.maxBytes());
     }
 
     @Test
@@ -132,13 +132,13 @@ class MemoryDivisionTest {
         stores.getFirst().use(TOTAL / 4);
         stores.getLast().flood();
         long flooded = stores.getLast().used;
-        stores.getLast().allowance.fellShort();
+        stores.getLast().quota.reportShortage();
         pass(3);
         assertThat(stores).extracting(each -> each.used).containsExactly(TOTAL / 4, flooded);
 
         stores.forEach(store -> store.use(MIB));
         main.flood();
-        stores.getLast().allowance.fellShort();
+        stores.getLast().quota.reportShortage();
         pass(3);
         assertThat(main.used).isGreaterThan(TOTAL / 2);
         assertThat(stores).extracting(each -> each.used).containsOnly(MIB);
@@ -148,7 +148,7 @@ class MemoryDivisionTest {
     void memoryThatTurnsOverIsNotTakenByForce() {
         List<Store> stores = keyspaces(2);
         stores.getFirst().flood();
-        stores.getLast().allowance.fellShort();
+        stores.getLast().quota.reportShortage();
         pass(1);
         stores.getFirst().flood();
         pass(3);
@@ -176,11 +176,11 @@ class MemoryDivisionTest {
     void closedKeyspacesGiveEverythingBack() {
         List<Store> stores = keyspaces(2);
         stores.getFirst().flood();
-        division.remove(stores.getFirst().allowance);
+        allocator.remove(stores.getFirst().quota);
         stores.getFirst().flood();
-        assertThat(main.allowance.limitBytes()).isEqualTo(main.allowance.mostBytes());
-        division.remove(stores.getLast().allowance);
-        assertThat(main.allowance.limitBytes()).isEqualTo(TOTAL);
+        assertThat(main.quota.limitBytes()).isEqualTo(main.quota.maxBytes());
+        allocator.remove(stores.getLast().quota);
+        assertThat(main.quota.limitBytes()).isEqualTo(TOTAL);
     }
 
     private static List<MemoryBudget> budgets() {
@@ -188,13 +188,15 @@ class MemoryDivisionTest {
         List<MemoryBudget> all =
                 Stream.generate(() ->
                                 new MemoryBudget(
-                                        plan.budgetBytes(), plan, () -> 0, new MemoryShare()))
+                                        plan.budgetBytes(), plan, () -> 0, new StoreQuotas()))
                         .limit(3)
                         .toList();
         for (Kind kind : Kind.values()) {
-            Allowance first = all.getFirst().share().of(kind);
-            MemoryDivision shared = new MemoryDivision(first, first.totalBytes(), _ -> {});
-            all.stream().skip(1).forEach(budget -> shared.add(budget.share().of(kind), Loan.NONE));
+            MemoryQuota first = all.getFirst().quotas().of(kind);
+            QuotaAllocator shared = new QuotaAllocator(first, first.totalBytes(), _ -> {});
+            all.stream()
+                    .skip(1)
+                    .forEach(budget -> shared.add(budget.quotas().of(kind), Reclaimable.NONE));
         }
         return all;
     }
@@ -213,7 +215,7 @@ class MemoryDivisionTest {
         for (MemoryBudget other : all.subList(0, 2)) {
             other.chargeWatcher(MIB);
             other.chargeWrite(MIB);
-            assertThat(new Reservation(other, Use.READS).tryHold(8 * MIB)).isTrue();
+            assertThat(new Reservation(other, Use.READS).tryAcquire(8 * MIB)).isTrue();
         }
         assertThatThrownBy(() -> hog.chargeWatcher(MIB)).isInstanceOf(RefusedException.class);
     }
@@ -222,15 +224,16 @@ class MemoryDivisionTest {
     void unreadBacklogIsTakenBackForAStoreThatFallsShort() {
         MemoryBudget stalled = new MemoryBudget(TOTAL);
         stalled.showWholeBacklog();
-        Allowance requests = stalled.share().of(Kind.REQUESTS);
+        MemoryQuota requests = stalled.quotas().of(Kind.REQUESTS);
         long bytes = TOTAL * 7 / 10;
-        division.add(
+        allocator.add(
                 requests,
-                new Loan(requests::usedBytes, () -> stalled.releaseBacklog(Use.WATCHES, bytes)));
+                new Reclaimable(
+                        requests::usedBytes, () -> stalled.releaseBacklog(Use.WATCHES, bytes)));
         Store modest = keyspaces(1).getFirst();
         stalled.chargeBacklog(Use.WATCHES, bytes);
 
-        modest.allowance.fellShort();
+        modest.quota.reportShortage();
         pass(2);
 
         assertThat(stalled.chargedBytes(Use.WATCHES)).isZero();
@@ -247,10 +250,10 @@ class MemoryDivisionTest {
     void largeResponseWaitsForTheMemoryOfAnotherTenant() {
         List<MemoryBudget> all = budgets();
         Reservation unread = new Reservation(all.getLast(), Use.READS);
-        assertThat(unread.tryHold(300 * MIB)).isTrue();
+        assertThat(unread.tryAcquire(300 * MIB)).isTrue();
         MemoryBudget other = all.get(1);
         Reservation large = new Reservation(other, Use.READS);
-        assertThat(large.tryHold(300 * MIB)).isFalse();
+        assertThat(large.tryAcquire(300 * MIB)).isFalse();
         List<String> told = new ArrayList<>();
         large.await(300 * MIB, () -> told.add("granted"), _ -> told.add("refused"));
         assertThat(told).isEmpty();

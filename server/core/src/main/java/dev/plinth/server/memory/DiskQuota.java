@@ -4,8 +4,8 @@ package dev.plinth.server.memory;
  * What a store may do with a disk that other stores need too. The defaults limit nothing, and are
  * those of the main store. Any thread.
  */
-public interface DiskShare {
-    DiskShare UNLIMITED = new DiskShare() {};
+public interface DiskQuota {
+    DiskQuota UNLIMITED = new DiskQuota() {};
 
     /** Whether its clients may add data. It is asked for each put, and by each probe. */
     default boolean mayGrow() {

@@ -4,8 +4,11 @@ import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
 
-/** One store's allowances for the parts of the {@link MemoryPlan}. Any thread. */
-public final class MemoryShare {
+/**
+ * One store's quotas: one for each part of the {@link MemoryPlan}, and one for the disk. Any
+ * thread.
+ */
+public final class StoreQuotas {
     /** The kinds of memory that are limited separately. */
     public enum Kind {
         /** Entries that are not applied yet, or that slow followers need. */
@@ -30,29 +33,29 @@ public final class MemoryShare {
         CALLS
     }
 
-    private final Map<Kind, Allowance> allowances = new EnumMap<>(Kind.class);
-    private volatile DiskShare disk = DiskShare.UNLIMITED;
+    private final Map<Kind, MemoryQuota> quotas = new EnumMap<>(Kind.class);
+    private volatile DiskQuota disk = DiskQuota.UNLIMITED;
 
-    public MemoryShare() {
+    public StoreQuotas() {
         for (Kind kind : Kind.values()) {
-            allowances.put(kind, new Allowance());
+            quotas.put(kind, new MemoryQuota());
         }
     }
 
-    public Allowance of(Kind kind) {
-        return Objects.requireNonNull(allowances.get(kind));
+    public MemoryQuota of(Kind kind) {
+        return Objects.requireNonNull(quotas.get(kind));
     }
 
     /** Notes what the store has given back without saying so. Call this regularly. */
     public void refresh() {
-        allowances.values().forEach(Allowance::refresh);
+        quotas.values().forEach(MemoryQuota::refresh);
     }
 
-    public void limitDisk(DiskShare share) {
-        disk = share;
+    public void limitDisk(DiskQuota quotas) {
+        disk = quotas;
     }
 
-    public DiskShare disk() {
+    public DiskQuota disk() {
         return disk;
     }
 }

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Any thread. A response costs an allocation, takes this object's lock twice, and adds a task to
  * its loop for each second that it lasts.
  */
-final class PausedClients {
+final class PausedClientEvictor {
     /** A client has paused if it took little for so many seconds beyond the time it has earned. */
     private static final int PAUSED_SECONDS = 2;
 
@@ -43,7 +43,7 @@ final class PausedClients {
     /** The oldest comes first. Guarded by this object's lock. */
     private final Map<Reservation, Holder> holders = new LinkedHashMap<>();
 
-    PausedClients(MemoryBudget memory) {
+    PausedClientEvictor(MemoryBudget memory) {
         this.memory = memory;
     }
 

@@ -1,6 +1,6 @@
 package dev.plinth.keyspaces.memory;
 
-import dev.plinth.server.memory.Allowance;
+import dev.plinth.server.memory.MemoryQuota;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -26,7 +26,7 @@ import java.util.function.LongSupplier;
  * <p>Any thread. A store within its guarantee writes nothing that others read. Stores that grow at
  * the same moment may exceed the total, by one operation each.
  */
-final class MemoryDivision {
+final class QuotaAllocator {
     static final int RATIONED_SECONDS = 60;
 
     private static final int MAIN_PARTS = 16;
@@ -47,11 +47,11 @@ final class MemoryDivision {
      *
      * @param takeBack frees all of it, soon
      */
-    record Loan(LongSupplier bytes, Runnable takeBack) {
-        static final Loan NONE = new Loan(() -> 0, () -> {});
+    record Reclaimable(LongSupplier bytes, Runnable takeBack) {
+        static final Reclaimable NONE = new Reclaimable(() -> 0, () -> {});
     }
 
-    private final Allowance main;
+    private final MemoryQuota main;
     private final long totalBytes;
 
     /** What is guaranteed to nobody. */
@@ -59,7 +59,7 @@ final class MemoryDivision {
 
     private final Executor inASecond;
     private final Account mainAccount;
-    private final Map<Allowance, Account> keyspaces = new HashMap<>();
+    private final Map<MemoryQuota, Account> keyspaces = new HashMap<>();
 
     /** What all stores use beyond their guarantees. */
     private final AtomicLong taken = new AtomicLong();
@@ -78,29 +78,29 @@ final class MemoryDivision {
     /**
      * @param totalBytes what all stores have while there are keyspaces; 0 for no limit
      */
-    MemoryDivision(Allowance main, long totalBytes, Executor inASecond) {
+    QuotaAllocator(MemoryQuota main, long totalBytes, Executor inASecond) {
         this.main = main;
         this.totalBytes = totalBytes;
         this.commonBytes = totalBytes - totalBytes / MAIN_PARTS - totalBytes / KEYSPACES_PARTS;
         this.inASecond = inASecond;
-        this.mainAccount = new Account(main, true, Loan.NONE);
+        this.mainAccount = new Account(main, true, Reclaimable.NONE);
     }
 
-    synchronized void add(Allowance keyspace, Loan loan) {
+    synchronized void add(MemoryQuota keyspace, Reclaimable reclaimable) {
         if (totalBytes == 0) {
             return;
         }
-        Account account = new Account(keyspace, false, loan);
+        Account account = new Account(keyspace, false, reclaimable);
         keyspaces.put(keyspace, account);
         divide();
-        main.divideBy(mainAccount);
-        keyspace.divideBy(account);
+        main.shareThrough(mainAccount);
+        keyspace.shareThrough(account);
         mainAccount.refresh();
         account.refresh();
     }
 
     /** What the keyspace still holds no longer counts. */
-    synchronized void remove(Allowance keyspace) {
+    synchronized void remove(MemoryQuota keyspace) {
         Account account = keyspaces.remove(keyspace);
         if (account == null) {
             return;
@@ -108,7 +108,7 @@ final class MemoryDivision {
         account.close();
         divide();
         if (keyspaces.isEmpty()) {
-            main.divideBy(null);
+            main.shareThrough(null);
         }
     }
 
@@ -153,31 +153,31 @@ final class MemoryDivision {
         }
     }
 
-    /** Returns the loan that is due. */
-    private synchronized Loan review() {
+    /** Returns what has to be given back now. */
+    private synchronized Reclaimable review() {
         isReviewPlanned.set(false);
         List<Account> all = new ArrayList<>(keyspaces.values());
         all.add(mainAccount);
         long rivals = all.stream().filter(each -> each.isShort || each.own.get() > 0).count();
         long equalBytes = mostOf(commonBytes) / Math.max(1, rivals);
         boolean wasRationed = rationBytes != NO_RATION;
-        Loan largest = wasRationed ? largestLoan(equalBytes) : Loan.NONE;
+        Reclaimable largest = wasRationed ? largestReclaimable(equalBytes) : Reclaimable.NONE;
         boolean isUnfair = isOverrun();
         for (Account each : all) {
             boolean isDeprived = each.isShort && each.attainableBytes() < equalBytes;
             isUnfair |= isDeprived;
-            // The next review sees whether the ration or that loan has been enough.
-            each.isShort = isDeprived && (!wasRationed || !largest.equals(Loan.NONE));
+            // The next review sees whether the ration or what was given back has been enough.
+            each.isShort = isDeprived && (!wasRationed || !largest.equals(Reclaimable.NONE));
         }
         if (isUnfair) {
             rationBytes = equalBytes;
             secondsLeft = RATIONED_SECONDS;
         } else if (--secondsLeft <= 0) {
             rationBytes = NO_RATION;
-            return Loan.NONE;
+            return Reclaimable.NONE;
         }
         planReview();
-        return isUnfair ? largest : Loan.NONE;
+        return isUnfair ? largest : Reclaimable.NONE;
     }
 
     /** Logins at other members bring tokens that this one cannot refuse. */
@@ -186,23 +186,23 @@ final class MemoryDivision {
     }
 
     /** A keyspace that mostly holds leases would lose its clients for nothing. */
-    private Loan largestLoan(long equalBytes) {
+    private Reclaimable largestReclaimable(long equalBytes) {
         return keyspaces.values().stream()
                 .filter(each -> each.own.get() - STEP_BYTES > equalBytes)
-                .map(each -> each.loan)
-                .filter(loan -> loan.bytes().getAsLong() > equalBytes / 2)
-                .max(Comparator.comparingLong(loan -> loan.bytes().getAsLong()))
-                .orElse(Loan.NONE);
+                .map(each -> each.reclaimable)
+                .filter(reclaimable -> reclaimable.bytes().getAsLong() > equalBytes / 2)
+                .max(Comparator.comparingLong(reclaimable -> reclaimable.bytes().getAsLong()))
+                .orElse(Reclaimable.NONE);
     }
 
     private static long mostOf(long leftBytes) {
         return leftBytes - leftBytes / LEFT_PARTS;
     }
 
-    private final class Account implements Allowance.Account {
-        private final Allowance allowance;
+    private final class Account implements MemoryQuota.Allocation {
+        private final MemoryQuota quota;
         private final boolean isMain;
-        private final Loan loan;
+        private final Reclaimable reclaimable;
 
         /** This store's part of {@link #taken}. */
         private final AtomicLong own = new AtomicLong();
@@ -210,10 +210,10 @@ final class MemoryDivision {
         private volatile boolean isShort;
         private volatile boolean isClosed;
 
-        Account(Allowance allowance, boolean isMain, Loan loan) {
-            this.allowance = allowance;
+        Account(MemoryQuota quota, boolean isMain, Reclaimable reclaimable) {
+            this.quota = quota;
             this.isMain = isMain;
-            this.loan = loan;
+            this.reclaimable = reclaimable;
         }
 
         private long guarantee() {
@@ -226,7 +226,7 @@ final class MemoryDivision {
         }
 
         @Override
-        public long mostBytes() {
+        public long maxBytes() {
             return guarantee() + mostOf(commonBytes);
         }
 
@@ -236,7 +236,7 @@ final class MemoryDivision {
         }
 
         @Override
-        public void fellShort() {
+        public void reportShortage() {
             isShort = true;
             planReview();
         }
@@ -253,7 +253,7 @@ final class MemoryDivision {
         }
 
         private long excess() {
-            long bytes = isClosed ? 0 : allowance.usedBytes() - guarantee();
+            long bytes = isClosed ? 0 : quota.usedBytes() - guarantee();
             return bytes <= 0 ? 0 : Math.ceilDiv(bytes, STEP_BYTES) * STEP_BYTES;
         }
 
