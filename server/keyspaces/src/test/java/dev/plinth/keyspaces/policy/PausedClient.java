@@ -22,7 +22,19 @@ import java.util.Map;
 final class PausedClient implements AutoCloseable {
     private static final int WIDE_BYTES = 1 << 30;
 
-    private final EmbeddedChannel server = new EmbeddedChannel();
+    /** Netty runs the tasks after each write. A real event loop runs no task within another. */
+    private static final class ServerEnd extends EmbeddedChannel {
+        @Override
+        public void runPendingTasks() {}
+
+        void settle() {
+            while (hasPendingTasks()) {
+                super.runPendingTasks();
+            }
+        }
+    }
+
+    private final ServerEnd server = new ServerEnd();
     private final EmbeddedChannel own = new EmbeddedChannel(new ChannelInboundHandlerAdapter());
     private final ChannelHandlerContext ctx = own.pipeline().firstContext();
     private final DefaultHttp2FrameWriter writer = new DefaultHttp2FrameWriter();
@@ -66,9 +78,7 @@ final class PausedClient implements AutoCloseable {
     boolean exchange() {
         ctx.flush();
         server.writeInbound(take(own));
-        while (server.hasPendingTasks()) {
-            server.runPendingTasks();
-        }
+        server.settle();
         ByteBuf frames = take(server);
         while (frames.isReadable()) {
             int length = frames.readUnsignedMedium();
@@ -102,7 +112,9 @@ final class PausedClient implements AutoCloseable {
 
     @Override
     public void close() {
-        server.finishAndReleaseAll();
+        var _ = server.pipeline().close();
+        server.settle();
+        server.releaseOutbound();
         own.finishAndReleaseAll();
     }
 }
