@@ -86,7 +86,7 @@ public final class Links {
     }
 
     /**
-     * Makes a replica's transport. With it, the replica may rest: see {@link
+     * Makes a replica's transport. With it, the replica may quiesce: see {@link
      * Consensus#allowQuiescence}. Close an earlier one of the same keyspace first. Any thread.
      */
     public LinkedReplica attach(

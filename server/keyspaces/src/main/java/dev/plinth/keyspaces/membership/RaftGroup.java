@@ -7,7 +7,7 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * A keyspace's raft group, as its replica here sees it. Any thread. Only the methods that return a
- * future disturb a group that rests, and those futures may never complete.
+ * future disturb a quiescent group, and those futures may never complete.
  */
 interface RaftGroup {
     /**

@@ -89,7 +89,7 @@ class MembershipControllerTest {
         assertThat(outcome(world.member(1).remove(3))).isEmpty();
     }
 
-    /** The reports cannot show that a replica of a resting group hangs. The probe does. */
+    /** The reports cannot show that a replica of a quiescent group hangs. The probe does. */
     @Test
     void stalledRemovalIsGivenUpAndTheMemberComesBack() {
         begin(3, 3);
@@ -210,7 +210,7 @@ class MembershipControllerTest {
     }
 
     @Test
-    void groupsRestWhileTheyWaitForAMemberThatIsDown() {
+    void groupsQuiesceWhileTheyWaitForAMemberThatIsDown() {
         begin(1, 2);
         world.add(true);
         world.pass(1);

@@ -19,15 +19,15 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Three rules prevent flapping. A leader stays for a while before it looks for another. A disk
  * must be much slower to lose the leadership than to be passed over for it. And a member that has
- * lost the leadership, for whatever reason, rests before it gets it back, twice as long each time.
+ * lost the leadership, for whatever reason, waits before it gets it back, twice as long each time.
  * Every member keeps that count about all others, so it survives the restart of the one it is
  * about.
  */
 final class LeaderPlacement implements MaintenanceTask {
     private static final int STEADY_INTERVALS = 60;
     private static final int LOOK_INTERVALS = 10;
-    private static final int REST_INTERVALS = 120;
-    private static final int REST_DOUBLINGS_MAX = 6;
+    private static final int BACKOFF_INTERVALS = 120;
+    private static final int BACKOFF_DOUBLINGS_MAX = 6;
     private static final int FORGET_INTERVALS = 86_400;
 
     private static final long SLOW_NANOS = 20_000_000;
@@ -81,7 +81,7 @@ final class LeaderPlacement implements MaintenanceTask {
     private void lost(long id, long now) {
         losses.values().removeIf(loss -> now - loss.at() >= interval.times(FORGET_INTERVALS));
         Loss last = losses.get(id);
-        int doublings = last == null ? 0 : Math.min(last.doublings() + 1, REST_DOUBLINGS_MAX);
+        int doublings = last == null ? 0 : Math.min(last.doublings() + 1, BACKOFF_DOUBLINGS_MAX);
         losses.put(id, new Loss(now, doublings));
     }
 
@@ -128,9 +128,11 @@ final class LeaderPlacement implements MaintenanceTask {
         }
         Loss last = losses.get(voter.memberId());
         if (last != null) {
-            long restNanos = interval.times((long) REST_INTERVALS << last.doublings());
-            if (now - last.at() < restNanos) {
-                return "has lost the leadership less than " + GoDuration.format(restNanos) + " ago";
+            long backoffNanos = interval.times((long) BACKOFF_INTERVALS << last.doublings());
+            if (now - last.at() < backoffNanos) {
+                return "has lost the leadership less than "
+                        + GoDuration.format(backoffNanos)
+                        + " ago";
             }
         }
         boolean isDoubtful =
@@ -175,6 +177,6 @@ final class LeaderPlacement implements MaintenanceTask {
     @Override
     public void ended(boolean hasSucceeded, LocalState here, long now) {
         // Writes wait during an attempt, so one that failed is not repeated soon.
-        notBefore = now + interval.times(hasSucceeded ? STEADY_INTERVALS : 5 * REST_INTERVALS);
+        notBefore = now + interval.times(hasSucceeded ? STEADY_INTERVALS : 5 * BACKOFF_INTERVALS);
     }
 }

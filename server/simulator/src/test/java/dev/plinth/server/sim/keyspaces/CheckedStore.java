@@ -86,7 +86,7 @@ final class CheckedStore {
     }
 
     /**
-     * Starts clients, which pause often enough for the group to rest.
+     * Starts clients, which pause often enough for the group to quiesce.
      *
      * @param isWanted whether they have a reason to call now
      */

@@ -57,7 +57,7 @@ final class DiskCheck {
 
     /**
      * Each file of the keyspaces is charged to a replica, or is of a kind that the doctor reports.
-     * Call this while the keyspaces rest.
+     * Call this while the keyspaces are quiescent.
      */
     static void requireAllCharged(KeyspaceProcess process) {
         Path folder = ReplicaNemesis.folder(process.machine);

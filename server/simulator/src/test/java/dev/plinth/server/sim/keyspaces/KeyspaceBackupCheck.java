@@ -14,7 +14,7 @@ import java.util.Objects;
 
 /**
  * Asks the leader of each keyspace about its backup. What it reports must be restorable, whether
- * the keyspace is busy or rests. If its backup fails, the metrics of the member must name it.
+ * the keyspace is busy or quiescent. If its backup fails, the metrics of the member must name it.
  */
 final class KeyspaceBackupCheck {
     private static final long PAUSE_NANOS = 1500 * SimulationOptions.MILLI;

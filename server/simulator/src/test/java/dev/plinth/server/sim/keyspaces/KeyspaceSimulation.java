@@ -108,8 +108,8 @@ public final class KeyspaceSimulation {
             if (world.options.seed() % 4 == 0) {
                 pass(SPREADING_NANOS);
             }
-            comeToRest();
-            disturbRest();
+            awaitQuiescence();
+            disturbQuiescence();
             world.processes().forEach(world.access::requireSame);
             world.processes().forEach(DiskCheck::requireAllCharged);
             world.main.check(true);
@@ -311,10 +311,10 @@ public final class KeyspaceSimulation {
     }
 
     /**
-     * Things happen to keyspaces that rest. No client wakes them, but all must be well again at
-     * their next rest.
+     * Things happen to quiescent keyspaces. No client wakes them, but all must be well when they
+     * next quiesce.
      */
-    private void disturbRest() {
+    private void disturbQuiescence() {
         if (world.active().isEmpty()) {
             return;
         }
@@ -330,10 +330,10 @@ public final class KeyspaceSimulation {
         await(
                 "resting keyspaces follow their quotas",
                 () -> world.active().stream().allMatch(Tenant::followsQuota));
-        comeToRest();
+        awaitQuiescence();
     }
 
-    private void comeToRest() {
+    private void awaitQuiescence() {
         await(
                 "all stores are in step and backed up, all keyspaces rest, and files whose time has come are gone",
                 () -> {

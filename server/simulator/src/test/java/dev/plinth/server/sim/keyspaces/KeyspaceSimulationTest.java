@@ -122,7 +122,7 @@ class KeyspaceSimulationTest {
                                                 "isEmpty",
                                                 MethodTypeDesc.of(ConstantDescs.CD_boolean)))),
 
-        /** An idle store misses an event: nobody looks at the target for a keyspace that rests. */
+        /** An idle store misses an event: nobody looks at the target for a quiescent keyspace. */
         IDLE_BACKUP_IS_NOT_WATCHED(
                 "backup",
                 1,

@@ -19,7 +19,7 @@ record Plan(boolean hasSteward, boolean replacesMember, boolean hasBackup, Trial
         FLOOD,
         /** A member is gone for good, and a keyspace has lost its majority. */
         LOST_MEMBER,
-        /** Pages of a resting replica are damaged. Only a steward finds that. */
+        /** Pages of a quiescent replica are damaged. Only a steward finds that. */
         IDLE_DAMAGE
     }
 

@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Runs several groups of real stores on simulated links, and lets them rest. */
-class RestSimulationTest {
+/** Runs several groups of real stores on simulated links, and lets them quiesce. */
+class QuiescenceSimulationTest {
     private static final long MILLI = SimulatedLinks.MILLI;
     private static final long SECOND = SimulatedLinks.SECOND;
 
@@ -64,7 +64,7 @@ class RestSimulationTest {
         }
         all().forEach(SimulatedReplica::start);
         net.run(5 * SECOND);
-        assertRest(all());
+        assertQuiescent(all());
     }
 
     @AfterEach
@@ -103,11 +103,11 @@ class RestSimulationTest {
         return some.stream().mapToLong(each -> each.activity).sum();
     }
 
-    private void assertRest(List<SimulatedReplica> some) {
+    private void assertQuiescent(List<SimulatedReplica> some) {
         long before = activity(some);
         net.run(3 * SECOND);
         assertThat(some).allMatch(SimulatedReplica::isQuiescent);
-        assertThat(activity(some)).as("messages and turns at rest").isEqualTo(before);
+        assertThat(activity(some)).as("messages and turns while quiescent").isEqualTo(before);
     }
 
     private void assertDone(CompletableFuture<Void> call, long limit) {
@@ -126,12 +126,12 @@ class RestSimulationTest {
 
     @ParameterizedTest
     @MethodSource("seeds")
-    void groupsRecoverFromEachFaultWithoutARequestAndRestAgain(long seed) {
+    void groupsRecoverFromEachFaultWithoutARequestAndQuiesceAgain(long seed) {
         start(seed % 3 == 0 ? 5 : 3, 2, seed);
         List<Fault> faults = new ArrayList<>(List.of(Fault.values()));
         Collections.shuffle(faults, net.random);
         for (Fault fault : faults) {
-            // The fault may meet a group on its way to rest.
+            // The fault may meet a group that is about to quiesce.
             List<CompletableFuture<Void>> earlier = List.of(any(all()).put(), any(all()).read());
             net.run(net.random.nextLong(300 * MILLI));
             SimulatedLinks.Host victim =
@@ -152,7 +152,7 @@ class RestSimulationTest {
             }
             recover(victim);
             net.run(12 * SECOND);
-            assertRest(all());
+            assertQuiescent(all());
             for (List<SimulatedReplica> group : groups) {
                 assertThat(agree(group)).as("one leader after %s", fault).isTrue();
                 long committed = leader(group).member().committedIndex();
@@ -175,7 +175,7 @@ class RestSimulationTest {
         if (fault == Fault.DEAF || fault == Fault.MUTE) {
             assertThat(on(victim)).noneMatch(each -> each.member().expectsLeader());
         }
-        assertRest(
+        assertQuiescent(
                 all().stream()
                         .filter(SimulatedReplica::isUp)
                         .filter(each -> fault != Fault.FREEZE || !each.host.equals(victim))
@@ -303,7 +303,7 @@ class RestSimulationTest {
         net.run(5 * SECOND);
         assertThat(leaderChanges()).isEqualTo(before);
         puts.forEach(put -> assertThat(put).isCompleted());
-        assertRest(all());
+        assertQuiescent(all());
     }
 
     @ParameterizedTest
@@ -370,14 +370,14 @@ class RestSimulationTest {
     }
 
     @Test
-    void soleVoterRestsAndFillsALearnerThatStartsLater() {
+    void soleVoterQuiescesAndFillsALearnerThatStartsLater() {
         net = new SimulatedLinks(2, 1);
         groups.add(net.hosts.stream().map(host -> new SimulatedReplica(net, host, 7)).toList());
         SimulatedReplica founder = all().getFirst();
         SimulatedReplica learner = all().getLast();
         founder.start(net.members.list().subList(0, 1));
         net.run(SECOND);
-        assertRest(List.of(founder));
+        assertQuiescent(List.of(founder));
         String added =
                 MemberJson.write(
                         new ClusterMember(2, "m2", List.of("http://m:2"), List.of(), true));
@@ -386,17 +386,17 @@ class RestSimulationTest {
                         new ConfChange(0, ConfChangeType.ADD_LEARNER_NODE, 2, Bytes.utf8(added))),
                 30 * MILLI);
         net.run(SECOND);
-        assertRest(List.of(founder));
+        assertQuiescent(List.of(founder));
 
         learner.start(List.of());
         net.run(200 * MILLI);
         assertThat(learner.member().appliedIndex()).isEqualTo(founder.member().committedIndex());
         net.run(SECOND);
-        assertRest(all());
+        assertQuiescent(all());
     }
 
     @Test
-    void waiterTimesOutAtRest() {
+    void waiterTimesOutWhileQuiescent() {
         start(3, 1, 1);
         CompletableFuture<Void> waiter = new CompletableFuture<>();
         follower(all())
@@ -408,20 +408,20 @@ class RestSimulationTest {
                                 () -> waiter.complete(null), waiter::completeExceptionally));
         net.run(3500 * MILLI);
         assertThat(waiter).isCompletedExceptionally();
-        assertRest(all());
+        assertQuiescent(all());
         assertThat(all())
                 .allMatch(each -> each.consensus().raftLoop().status().leaderChanges() == 1);
     }
 
     @Test
-    void leadershipMovesAndRemovedReplicaLeavesAtRest() {
+    void leadershipMovesAndRemovedReplicaLeavesWhileQuiescent() {
         start(3, 1, 1);
         SimulatedReplica first = leader(all());
         assertDone(
                 first.member().transferLeadership(follower(all()).host.id).toCompletableFuture(),
                 30 * MILLI);
         net.run(SECOND);
-        assertRest(all());
+        assertQuiescent(all());
 
         first.stop();
         List<SimulatedReplica> left = without(first.host, all());
@@ -431,6 +431,6 @@ class RestSimulationTest {
         net.run(SECOND);
         first.start();
         assertThat(net.runUntil(() -> first.isRemoved, 2 * SECOND)).isTrue();
-        assertRest(left);
+        assertQuiescent(left);
     }
 }
