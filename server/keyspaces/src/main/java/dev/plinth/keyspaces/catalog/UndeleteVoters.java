@@ -1,5 +1,6 @@
 package dev.plinth.keyspaces.catalog;
 
+import dev.plinth.server.state.cluster.Quorum;
 import java.util.function.LongPredicate;
 
 /**
@@ -36,6 +37,6 @@ public record UndeleteVoters(int all, int able) {
 
     /** Whether the group is sure to elect a leader. */
     public boolean hasMajority() {
-        return 2 * able > all;
+        return Quorum.isMajority(able, all);
     }
 }

@@ -5,6 +5,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.Quorum;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
@@ -103,20 +104,21 @@ final class Activation {
      */
     private boolean mayEndWithout(List<ClusterMember> missing, Keyspace keyspace) {
         Keyspace serving = context.store().catalog().byName(keyspace.name());
-        long staying =
-                context.main().members().confState().voters().stream()
-                        .filter(id -> !context.store().isLeaving(id))
-                        .count();
+        int staying =
+                (int)
+                        context.main().members().confState().voters().stream()
+                                .filter(id -> !context.store().isLeaving(id))
+                                .count();
         return serving != null
                 && serving.state() == Keyspace.State.ACTIVE
-                && missing.size() * 2L < staying
+                && Quorum.isMajority(staying - missing.size(), staying)
                 && missing.stream()
                         .noneMatch(member -> keyspace.assignments().containsKey(member.id()));
     }
 
     /**
      * Each new voter speaks for itself, and the leader for the members that have left. This only
-     * reads what the replica knows, so a resting group stays at rest.
+     * reads what the replica knows, so a quiescent group does not wake.
      */
     void confirmVote(Keyspace keyspace, Replica replica) {
         Set<Long> members = context.main().members().members().keySet();
@@ -153,7 +155,7 @@ final class Activation {
 
     /** A replica that waits for its first snapshot knows no voters. */
     private static boolean hasMajority(GroupView group, Set<Long> members) {
-        long remaining = group.voters().stream().filter(id -> isOnAny(id, members)).count();
-        return group.voters().isEmpty() || remaining > group.voters().size() / 2;
+        return group.voters().isEmpty()
+                || Quorum.isMajority(group.voters(), id -> isOnAny(id, members));
     }
 }

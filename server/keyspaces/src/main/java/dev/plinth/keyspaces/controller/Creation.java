@@ -6,6 +6,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.state.cluster.Quorum;
 import dev.plinth.server.state.result.RefusedException;
 import java.nio.file.Path;
 import java.util.List;
@@ -130,7 +131,7 @@ final class Creation {
                         .map(CatalogReport::memberId)
                         .filter(voters::contains)
                         .count();
-        return (others + 1) * 2 > voters.size();
+        return Quorum.isMajority(others + 1, voters.size());
     }
 
     /** This may take minutes, so it does not use one of the places for the others' files. */

@@ -2,6 +2,7 @@ package dev.plinth.steward.rules;
 
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.Quorum;
 import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Report;
 import dev.plinth.steward.survey.Survey;
@@ -15,7 +16,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The one place that says what is safe. The steward takes no step to which it objects.
+ * Says which of the steward's steps are safe for its own raft group. The steward takes no step to
+ * which this objects.
  *
  * <p>A member is <em>up</em> if it responds and is connected. It is <em>sound</em> if it is also
  * undamaged, not stopping, not suspected of wrong keys, and has just stored an entry. Only a sound
@@ -148,10 +150,10 @@ public record Safety(Survey survey) {
 
     // --- the quorum ---
 
-    /** The one formula: whether those that count, except for one member, are enough. */
+    /** Whether the voters that count are a majority of all, even without one member. */
     private static boolean isMajority(
-            List<ClusterMember> voters, long exceptId, Predicate<ClusterMember> counts, int of) {
-        return count(voters, exceptId, counts) > of / 2;
+            List<ClusterMember> voters, long exceptId, Predicate<ClusterMember> counts) {
+        return Quorum.isMajority(count(voters, exceptId, counts), voters.size());
     }
 
     private static long count(
@@ -170,17 +172,19 @@ public record Safety(Survey survey) {
         }
         // A lost member has nothing to give, and its place is needed for a sound one.
         Predicate<ClusterMember> counts = isLost(member) ? this::isUp : this::isSound;
-        // A voter that is up helps to commit its own removal.
-        int of = voters.size() - (!member.isLearner() && isUp(member) ? 1 : 0);
-        return isMajority(voters, member.id(), counts, of)
-                ? null
-                : flaws(voters, member.id(), this::flaw);
+        long others = count(voters, member.id(), counts);
+        // A voter that is up helps to commit its own removal, even if it is not sound.
+        boolean isSafe =
+                member.isLearner()
+                        ? Quorum.isMajority(others, voters.size())
+                        : Quorum.survivesRemoval(voters.size(), others, isUp(member));
+        return isSafe ? null : flaws(voters, member.id(), this::flaw);
     }
 
     /** Without a sound majority, the damaged files may have the last intact copy of some writes. */
     private @Nullable String againstRepair(Report.Running view, long damagedId) {
         List<ClusterMember> voters = view.voters();
-        if (isMajority(voters, damagedId, this::isSound, voters.size())) {
+        if (isMajority(voters, damagedId, this::isSound)) {
             return againstLearner(view, damagedId);
         }
         String flaws = flaws(voters, damagedId, this::flaw);
@@ -189,7 +193,7 @@ public record Safety(Survey survey) {
                 "%d of %d voters are reached without the damaged member, %d are needed%s",
                 count(voters, damagedId, this::isSound),
                 voters.size(),
-                voters.size() / 2 + 1,
+                Quorum.size(voters.size()),
                 flaws.isEmpty() ? "" : ": " + flaws);
     }
 
@@ -199,7 +203,7 @@ public record Safety(Survey survey) {
      */
     private @Nullable String againstStop() {
         List<ClusterMember> voters = here().own().voters();
-        return isMajority(voters, here().selfId(), voter -> knownFlaw(voter) == null, voters.size())
+        return isMajority(voters, here().selfId(), voter -> knownFlaw(voter) == null)
                 ? null
                 : flaws(voters, here().selfId(), this::knownFlaw);
     }
@@ -212,13 +216,13 @@ public record Safety(Survey survey) {
         List<ClusterMember> voters = here().own().voters();
         return voters.size() > 2
                 && here().otherVoters().size() < voters.size()
-                && isMajority(voters, 0, this::isUp, voters.size());
+                && isMajority(voters, 0, this::isUp);
     }
 
     /** Whether the voters that a member knows can never elect a leader again. */
     public boolean hasLostQuorum(Report.Running member) {
         List<ClusterMember> voters = member.voters();
-        return !voters.isEmpty() && !isMajority(voters, 0, voter -> !isLost(voter), voters.size());
+        return !voters.isEmpty() && !isMajority(voters, 0, voter -> !isLost(voter));
     }
 
     // --- learners ---

@@ -3,6 +3,7 @@ package dev.plinth.tools.util;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.cluster.Quorum;
 import dev.plinth.tools.backup.MissingKeyspaces;
 import dev.plinth.tools.print.Table;
 import java.time.temporal.ChronoUnit;
@@ -108,7 +109,7 @@ final class RecoveryAdvice {
     }
 
     private int majority() {
-        return voters.size() / 2 + 1;
+        return Quorum.size(voters.size());
     }
 
     private void compare() {

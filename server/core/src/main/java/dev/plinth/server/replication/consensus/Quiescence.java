@@ -6,6 +6,7 @@ import dev.plinth.raft.MessageType;
 import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.ReplicationState;
+import dev.plinth.server.state.cluster.Quorum;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -134,8 +135,7 @@ final class Quiescence {
     }
 
     private boolean hasMajorityInContact() {
-        List<Long> voters = publisher.members().voters();
-        return voters.stream().filter(this::isInContact).count() > voters.size() / 2;
+        return Quorum.isMajority(publisher.members().voters(), this::isInContact);
     }
 
     /** Call this with each tick, after the progress is published and before messages leave. */

@@ -1,6 +1,7 @@
 package dev.plinth.server.replication.hashes;
 
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.Quorum;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -36,7 +37,7 @@ record HashVote(List<Long> minority, boolean isSplit) {
                         .filter(member -> !member.isLearner())
                         .map(ClusterMember::id)
                         .collect(Collectors.toSet());
-        int majority = Math.max(WITNESSES_MIN, voters.size() / 2 + 1);
+        int majority = Math.max(WITNESSES_MIN, Quorum.size(voters.size()));
         Map<Keys, List<Long>> holders = new HashMap<>();
         for (MemberHash hash : hashes) {
             holders.computeIfAbsent(

@@ -9,6 +9,7 @@ import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
 import dev.plinth.raft.Role;
 import dev.plinth.raft.SoftState;
+import dev.plinth.server.state.cluster.Quorum;
 import java.util.List;
 import java.util.function.LongPredicate;
 
@@ -94,7 +95,7 @@ public final class FastFailover {
         List<Long> present = members.voters().stream().filter(isInContact::test).toList();
         if (!isWithoutLeader(node)) {
             isStarting = false;
-        } else if (present.size() > members.voters().size() / 2) {
+        } else if (Quorum.isMajority(present.size(), members.voters().size())) {
             // Members that start together do not know yet which of them are cold.
             plan(node, present, id -> isBefore(id, node.basicStatus().id()));
         }

@@ -3,6 +3,7 @@ package dev.plinth.server.replication.reconfiguration;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.Quorum;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 import java.util.OptionalLong;
@@ -33,11 +34,11 @@ record ReconfigurationChecks(
             // By the general rule, a single member could never get a second one.
             boolean isFirstGrowth = started == 1 && voters.size() == 1;
             require(
-                    isFirstGrowth || started >= quorum(voters.size() + 1),
+                    isFirstGrowth || Quorum.isMajority(started, voters.size() + 1),
                     EtcdError.NOT_ENOUGH_STARTED_MEMBERS);
         }
         require(
-                voters.size() == 1 || connected(voters) >= quorum(voters.size() + 1),
+                voters.size() == 1 || Quorum.isMajority(connected(voters), voters.size() + 1),
                 EtcdError.UNHEALTHY_CLUSTER);
     }
 
@@ -48,19 +49,23 @@ record ReconfigurationChecks(
         }
         List<ClusterMember> voters = voters();
         List<ClusterMember> left = voters.stream().filter(voter -> voter.id() != id).toList();
-        require(started(left) >= quorum(left.size()), EtcdError.NOT_ENOUGH_STARTED_MEMBERS);
+        require(
+                Quorum.isMajority(started(left), left.size()),
+                EtcdError.NOT_ENOUGH_STARTED_MEMBERS);
         if (id != localId && connectedSinceNanos.apply(id).isEmpty()) {
             // Removing a member that is down does not weaken the working quorum.
             return;
         }
-        // The member to remove no longer counts, on either side.
-        require(connected(voters) - 1 >= quorum(voters.size() - 1), EtcdError.UNHEALTHY_CLUSTER);
+        // As in etcd, this subtracts the member even if it has only just connected.
+        require(
+                Quorum.isMajority(connected(voters) - 1, voters.size() - 1),
+                EtcdError.UNHEALTHY_CLUSTER);
     }
 
     void checkPromote() throws RefusedException {
         List<ClusterMember> voters = voters();
         require(
-                started(voters) + 1 >= quorum(voters.size() + 1),
+                Quorum.isMajority(started(voters) + 1, voters.size() + 1),
                 EtcdError.NOT_ENOUGH_STARTED_MEMBERS);
     }
 
@@ -82,10 +87,6 @@ record ReconfigurationChecks(
         }
         OptionalLong since = connectedSinceNanos.apply(id);
         return since.isPresent() && nowNanos - since.getAsLong() >= STEADY_NANOS;
-    }
-
-    private static int quorum(int voters) {
-        return voters / 2 + 1;
     }
 
     private static void require(boolean holds, EtcdError otherwise) throws RefusedException {

@@ -7,6 +7,7 @@ import dev.plinth.server.replication.leadership.SuccessorRanking;
 import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.Quorum;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -91,8 +92,8 @@ public record SuccessorFinder(
     private boolean areMostVotersSuspects() {
         List<ClusterMember> voters =
                 member.members().stream().filter(each -> !each.isLearner()).toList();
-        return voters.stream().filter(each -> isSuspect.test(each.id())).count()
-                > voters.size() / 2;
+        long suspects = voters.stream().filter(each -> isSuspect.test(each.id())).count();
+        return Quorum.isMajority(suspects, voters.size());
     }
 
     /** Whether another voter is connected that is not doubted. */
