@@ -1,20 +1,28 @@
 package dev.plinth.keyspaces.controller;
 
 import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.keyspaces.replica.ReplicaRemovalRules;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.cluster.Quorum;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What all other members have said at about one time.
+ * What all other members say about their catalog, their clock, and their replica of at most one
+ * keyspace. It also says why a member is silent, because an operator's change may have to be
+ * refused for that. It wakes no group.
+ *
+ * <p>Hundreds of keyspaces may make one at once, so a report is small. The package {@code
+ * membership} has a survey of all groups instead.
  *
  * @param silences for each member without a report, its name and the reason
  */
@@ -102,26 +110,28 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
         return reports.stream().map(CatalogReport::group).filter(Objects::nonNull);
     }
 
-    /** Whether the other members' replicas are a majority of these voters. */
-    boolean hasMajorityOf(Set<Long> voters) {
-        return groups().filter(group -> voters.contains(group.replicaId())).count() * 2
-                > voters.size();
+    /** Whether the replicas that serve on the other members can do without this member's. */
+    boolean canDoWithout(GroupView own) {
+        return new ReplicaRemovalRules(
+                        own.voters(), id -> groups().anyMatch(it -> it.replicaId() == id))
+                .isDispensable(own.replicaId());
     }
 
     /**
-     * The view of a leader that a majority follows without this member; null if there is none. Such
-     * a leader has all that was committed, so this member's files can go.
+     * The view of a leader whose followers can do without this member's replica; null if there is
+     * none. Such a leader has all that was committed, so this member's files can go.
      */
-    @Nullable GroupView leader() {
-        return groups().filter(this::isFollowed).findFirst().orElse(null);
+    @Nullable GroupView leaderWithout(long ownId) {
+        return groups().filter(group -> leadsWithout(group, ownId)).findFirst().orElse(null);
     }
 
-    private boolean isFollowed(GroupView leader) {
-        long followers =
-                groups().filter(group -> group.leaderId() == leader.replicaId())
-                        .filter(group -> leader.voters().contains(group.replicaId()))
-                        .count();
-        return leader.leaderId() == leader.replicaId() && followers * 2 > leader.voters().size();
+    private boolean leadsWithout(GroupView leader, long ownId) {
+        LongPredicate follows =
+                id ->
+                        groups().anyMatch(it ->
+                                it.replicaId() == id && it.leaderId() == leader.replicaId());
+        return leader.leaderId() == leader.replicaId()
+                && new ReplicaRemovalRules(leader.voters(), follows).isDispensable(ownId);
     }
 
     /** Whether the clocks of most voters have reached a time that this member's has. */
@@ -131,9 +141,9 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
                 reports.stream()
                         .filter(it -> it.wallMillis() >= wallMillis)
                         .map(CatalogReport::memberId);
-        return Stream.concat(Stream.of(main.memberId()), others).filter(voters::contains).count()
-                        * 2
-                > voters.size();
+        Set<Long> reached =
+                Stream.concat(Stream.of(main.memberId()), others).collect(Collectors.toSet());
+        return Quorum.isMajority(voters, reached::contains);
     }
 
     /**
@@ -150,7 +160,7 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
         return kept + Math.clamp(lagMillis, 0, Long.MAX_VALUE - kept);
     }
 
-    /** Why there is no {@link #leader}, for an operator. */
+    /** Why there is no {@link #leaderWithout}, for an operator. */
     String obstacle() {
         List<String> parts = new ArrayList<>();
         parts.add(

@@ -1,6 +1,7 @@
 package dev.plinth.keyspaces.controller;
 
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.replica.ReplicaRemovalRules;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.ArrayList;
@@ -12,8 +13,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Gives a member new, empty files with a new replica ID, once the other replicas have proved that
- * they can fill them. The old replica is closed before they are asked. So of two members that do
- * this at the same time, at least one does not count the other.
+ * they can fill them ({@link ReplicaRemovalRules#isDispensable}). The old replica is closed before
+ * they are asked. So of two members that do this at the same time, at least one does not count the
+ * other.
  */
 final class Repair {
     /** Long enough for the others to elect a leader in place of the closed replica. */
@@ -105,7 +107,7 @@ final class Repair {
         if (made == null) {
             return false;
         }
-        if (!made.hasMajorityOf(group.voters())) {
+        if (!made.canDoWithout(group)) {
             refuse(made.obstacle());
             return false;
         }
@@ -140,7 +142,7 @@ final class Repair {
             return;
         }
         Long assignment = keyspace.assignments().get(context.memberId());
-        GroupView leader = made.leader();
+        GroupView leader = made.leaderWithout(assignment == null ? context.memberId() : assignment);
         if (leader == null) {
             operations.report(found.reason() + "; it cannot be replaced now: " + made.obstacle());
             if (found.cause() == Cause.ASKED) {

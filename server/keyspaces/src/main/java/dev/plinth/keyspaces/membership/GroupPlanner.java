@@ -1,8 +1,10 @@
 package dev.plinth.keyspaces.membership;
 
 import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.keyspaces.replica.ReplicaRemovalRules;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.cluster.Quorum;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -12,8 +14,9 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides on a leader's next change of its group. The assignments, the marks and the cluster may be
- * behind the group, so a replica that they do not know stays as it is.
+ * Chooses a leader's next change of its group: which replicas should join, vote or go. {@link
+ * ReplicaRemovalRules} says when one may go. This member's catalog and its list of members may be
+ * older than the group, so a replica that they do not know stays as it is.
  *
  * @param assignments the current replica of each member
  * @param leaving the members that are marked for removal
@@ -34,7 +37,7 @@ record GroupPlanner(
     /**
      * The first change that is wanted and safe; null if there is none.
      *
-     * @param works whether a replica runs and has caught up
+     * @param works whether the leader can rely on a replica
      * @param isCold such a replica is the successor only if all are
      * @param choice varies the successor
      */
@@ -54,7 +57,10 @@ record GroupPlanner(
                 : null;
     }
 
-    /** The group grows before it shrinks. */
+    /**
+     * Additions come before removals, except on one member: its new replica only joins after its
+     * old one has gone.
+     */
     private List<GroupChange> wanted() {
         List<GroupChange> wanted = new ArrayList<>();
         for (ClusterMember member : cluster.members().values()) {
@@ -99,21 +105,13 @@ record GroupPlanner(
     }
 
     private boolean isSafe(GroupChange change, LongPredicate counts) {
-        List<Long> after = new ArrayList<>(voters());
-        if (!isMajority(after, counts)) {
-            return false;
-        }
-        if (change instanceof GroupChange.Promote(long id)) {
-            return counts.test(id);
-        }
-        if (change instanceof GroupChange.Remove(long id)) {
-            after.remove(Long.valueOf(id));
-        }
-        return isMajority(after, counts);
-    }
-
-    static boolean isMajority(List<Long> voters, LongPredicate counts) {
-        return voters.stream().filter(counts::test).count() > voters.size() / 2;
+        return switch (change) {
+            case GroupChange.Remove(long id) ->
+                    new ReplicaRemovalRules(voters(), counts).mayRemove(id);
+            case GroupChange.Promote(long id) ->
+                    Quorum.isMajority(voters(), counts) && counts.test(id);
+            default -> Quorum.isMajority(voters(), counts);
+        };
     }
 
     private boolean mustGo(long replicaId) {

@@ -18,14 +18,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes the changes that {@link GroupPlanner} want for the groups that this member leads, one at a
- * time in each. Only a group that is not settled has a task, and costs anything.
+ * Takes the changes that {@link GroupPlanner} chooses for the groups that this member leads, one at
+ * a time in each. Only a group that is not settled has a task, and costs anything.
  *
- * <p>What raft knows about the followers of a resting group may be hours old. So a change follows a
- * recent entry of this leader, a probe or the change before it, and only counts on the replicas
+ * <p>What raft knows about the followers of a quiescent group may be hours old. So a change follows
+ * a recent entry of this leader, a probe or the change before it, and only counts on the replicas
  * that have stored that entry. Only the agent's thread calls this, except for {@link #isChanging}.
  */
 final class GroupReconciler {
@@ -100,7 +101,7 @@ final class GroupReconciler {
 
     /** Something about a group may have changed. */
     void consider(long clusterId) {
-        if (tasks.containsKey(clusterId) || rules(clusterId, context.group(clusterId)) != null) {
+        if (tasks.containsKey(clusterId) || planner(clusterId, context.group(clusterId)) != null) {
             Task task = tasks.computeIfAbsent(clusterId, Task::new);
             task.waitingSince = mailbox.now();
             if (task.pending == null) {
@@ -147,28 +148,29 @@ final class GroupReconciler {
     }
 
     /** Null if there is nothing to do for this member. */
-    private @Nullable GroupPlanner rules(long clusterId, @Nullable RaftGroup group) {
+    private @Nullable GroupPlanner planner(long clusterId, @Nullable RaftGroup group) {
         Keyspace keyspace = keyspaces.apply(clusterId);
         if (keyspace == null || group == null || !group.isLeader()) {
             return null;
         }
-        GroupPlanner rules =
+        GroupPlanner planner =
                 new GroupPlanner(
                         keyspace.assignments(),
                         context.catalog().leaving(),
                         context.members(),
                         group.view(),
                         group.id());
-        return rules.isSettled() ? null : rules;
+        return planner.isSettled() ? null : planner;
     }
 
     private void begin(Task task) {
         RaftGroup group = context.group(task.clusterId);
-        GroupPlanner rules = rules(task.clusterId, group);
-        if (group == null || rules == null) {
+        GroupPlanner planner = planner(task.clusterId, group);
+        if (group == null || planner == null) {
             tasks.remove(task.clusterId);
-        } else if (rules.next(context::reaches, _ -> false, 0) == null) {
-            // It waits for a member that is down, and may rest meanwhile.
+        } else if (planner.next(context::reaches, _ -> false, 0) == null) {
+            // Even if all connected replicas worked, nothing could be done. So it is not worth
+            // waking the group with a probe.
             pause(task);
         } else {
             long askedAt = mailbox.now();
@@ -177,9 +179,9 @@ final class GroupReconciler {
     }
 
     private void decide(Task task, RaftGroup group, RaftGroup.Progress progress, long askedAt) {
-        GroupPlanner rules = rules(task.clusterId, group);
+        GroupPlanner planner = planner(task.clusterId, group);
         long now = mailbox.now();
-        if (rules == null || progress.stored().isEmpty() || now - askedAt > PROOF_NANOS) {
+        if (planner == null || progress.stored().isEmpty() || now - askedAt > PROOF_NANOS) {
             pause(task);
             return;
         }
@@ -188,11 +190,11 @@ final class GroupReconciler {
             take(task, group, new GroupChange.Probe(), progress);
             return;
         }
+        LongPredicate hasStoredProof =
+                id -> context.reaches(id) && progress.stored().getOrDefault(id, 0L) > proof.index();
         GroupChange change =
-                rules.next(
-                        id ->
-                                context.reaches(id)
-                                        && progress.stored().getOrDefault(id, 0L) > proof.index(),
+                planner.next(
+                        hasStoredProof,
                         id -> context.isCold(context.memberOf(id)),
                         task.clusterId + task.failures);
         // Raft ignores a change until it has been told that the last one is applied.

@@ -216,7 +216,7 @@ final class LeaderBalancer {
                         && replica != null
                         && !leader.view().isChanging()
                         && leader.view().voters().contains(replica.id())
-                        && survey.works(leader, replica.id())
+                        && survey.hasCaughtUp(leader, replica.id())
                         && (context.isDamaged() || !isHeld(survey, clusterId))
                 ? replica.id()
                 : 0;

@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * The keyspaces' say in changes of the cluster. The checks need neither a quorum of the main store
  * nor a turn of the agent, since a member that stops or is damaged may have neither.
+ *
+ * <p>The steward asks {@link #checkRemoval} before it takes a step. Every removal, also an
+ * operator's, then goes through {@link #remove}, where {@link MemberRemoval} makes the same check.
  */
 record MembershipPreconditions(
         MembershipContext context, MembershipSurveyor surveyor, MemberRemovals removals)

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param upNanos for how long it has run its keyspaces
  * @param isDamaged as {@link MembershipContext#isDamaged}
- * @param leaving the marks that it knew before it looked at its replicas
+ * @param leaving the members that its catalog marked for removal before it looked at its replicas
  * @param replicas those that run, by cluster ID
  * @param troubled the keyspaces whose replicas do not run, and are not just starting
  */

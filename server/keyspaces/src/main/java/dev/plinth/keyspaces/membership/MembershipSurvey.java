@@ -5,7 +5,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the members have reported at about one time.
+ * What the connected members say about all their replicas, at about one time. A change of the
+ * cluster concerns every group, so one report has them all. It wakes none of them, and therefore
+ * cannot show that a quiescent replica hangs.
  *
  * @param reports by member ID, with this member's own; lacks those that are silent
  */
@@ -35,7 +37,7 @@ record MembershipSurvey(Map<Long, MembershipReport> reports) {
     }
 
     /** Whether a replica runs on a member that stays, follows this leader, and has caught up. */
-    boolean works(Leader leader, long replicaId) {
+    boolean hasCaughtUp(Leader leader, long replicaId) {
         MembershipReport.Running replica = staying(leader.clusterId(), replicaId);
         return replica != null
                 && replica.term() == leader.term()

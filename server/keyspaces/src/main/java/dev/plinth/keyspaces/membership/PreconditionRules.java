@@ -3,13 +3,14 @@ package dev.plinth.keyspaces.membership;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.keyspaces.replica.ReplicaRemovalRules;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.cluster.Quorum;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +34,7 @@ record PreconditionRules(
                 if (!isBroken(keyspace)) {
                     leaderless.add(keyspace);
                 }
-            } else if (!GroupPlanner.isMajority(
+            } else if (!Quorum.isMajority(
                     leader.view().voters(),
                     // A leaving replica may be gone in a moment.
                     id -> works(leader, id, absent) && !isOnAny(id, catalog.leaving()))) {
@@ -58,12 +59,10 @@ record PreconditionRules(
                 }
                 continue;
             }
-            List<Long> voters = leader.view().voters();
-            List<Long> rest = voters.stream().filter(id -> !ReplicaIds.isOn(id, memberId)).toList();
-            LongPredicate works = id -> works(leader, id, absent);
-            if (rest.size() < voters.size()
-                    && !(GroupPlanner.isMajority(voters, works)
-                            && GroupPlanner.isMajority(rest, works))) {
+            ReplicaRemovalRules rules =
+                    new ReplicaRemovalRules(
+                            leader.view().voters(), id -> works(leader, id, absent));
+            if (!rules.mayRemoveMember(memberId)) {
                 weak.add(keyspace);
             }
         }
@@ -89,7 +88,7 @@ record PreconditionRules(
                 if (!isBroken(keyspace)) {
                     leaderless.add(keyspace);
                 }
-            } else if (replica == null || !survey.works(leader, replica.id())) {
+            } else if (replica == null || !survey.hasCaughtUp(leader, replica.id())) {
                 behind.add(keyspace);
             }
         }
@@ -101,16 +100,16 @@ record PreconditionRules(
     List<Keyspace> remaining(long memberId) {
         return catalog.keyspaces().stream()
                 .filter(keyspace -> keyspace.state() != Keyspace.State.DELETED)
-                .filter(keyspace -> !keyspace.isOrphan() && holds(keyspace, memberId))
+                .filter(keyspace -> !keyspace.isOrphan() && mayStillHave(keyspace, memberId))
                 .toList();
     }
 
-    private boolean holds(Keyspace keyspace, long memberId) {
+    private boolean mayStillHave(Keyspace keyspace, long memberId) {
         MembershipSurvey.Leader leader = survey.leader(keyspace.clusterId());
         if (leader == null) {
             return keyspace.state() == Keyspace.State.ACTIVE && mayVote(memberId, keyspace);
         }
-        // A leader that lacks the mark could still add the member, and promote it.
+        // A leader that does not know that the member is leaving could add it again.
         return !leader.member().leaving().contains(memberId)
                 || leader.view().isChanging()
                 || Stream.concat(leader.view().voters().stream(), leader.view().learners().stream())
@@ -140,7 +139,7 @@ record PreconditionRules(
 
     /** Whether so many voters cannot run it that waiting does not help. Silence proves nothing. */
     private boolean isBroken(Keyspace keyspace) {
-        return !GroupPlanner.isMajority(
+        return !Quorum.isMajority(
                 cluster.confState().voters(),
                 id -> {
                     MembershipReport report = survey.reports().get(id);
@@ -149,7 +148,7 @@ record PreconditionRules(
     }
 
     private boolean works(MembershipSurvey.Leader leader, long replicaId, Set<Long> absent) {
-        return survey.works(leader, replicaId) && !isOnAny(replicaId, absent);
+        return survey.hasCaughtUp(leader, replicaId) && !isOnAny(replicaId, absent);
     }
 
     private static boolean isOnAny(long replicaId, Set<Long> memberIds) {

@@ -27,6 +27,7 @@ import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.replication.peer.endpoints.LeaseEndpoint;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
+import dev.plinth.server.state.cluster.Quorum;
 import dev.plinth.server.state.storage.BackendSlot;
 import dev.plinth.server.state.storage.FillerAgent;
 import dev.plinth.walio.WriteAheadLog;
@@ -41,7 +42,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** Gives a {@link MemberAssembly} the shared threads and links, and adds what only replicas do. */
@@ -245,8 +245,7 @@ final class RunningReplica implements Replica {
         if (stall == null && (leavesRepairToExtension || opened.pageDamage().pages() == 0)) {
             return;
         }
-        List<Long> voters = opened.membership().view().confState().voters();
-        if (isDispensable(id(), voters, this::isInContact)) {
+        if (isDispensable()) {
             life.end(End.Kind.DAMAGED, stall != null ? stall : "a page of its database is damaged");
         } else {
             settings.wake();
@@ -257,12 +256,7 @@ final class RunningReplica implements Replica {
      * A replica applies every entry, so only its end keeps it from filling the main store's disk.
      */
     private void checkRoom() {
-        List<Long> voters = opened.membership().view().confState().voters();
-        if (services()
-                .memory()
-                .quotas()
-                .disk()
-                .mustStop(isDispensable(id(), voters, this::isInContact))) {
+        if (services().memory().quotas().disk().mustStop(isDispensable())) {
             life.end(End.Kind.FAILED, NO_ROOM);
         }
     }
@@ -271,9 +265,9 @@ final class RunningReplica implements Replica {
         return replicaId == id() || transport.connectedSinceNanos(replicaId).isPresent();
     }
 
-    static boolean isDispensable(long self, List<Long> voters, LongPredicate isConnected) {
-        return voters.stream().filter(id -> id != self && isConnected.test(id)).count() * 2
-                > voters.size();
+    private boolean isDispensable() {
+        List<Long> voters = opened.membership().view().confState().voters();
+        return new ReplicaRemovalRules(voters, this::isInContact).isDispensable(id());
     }
 
     private void changed() {
@@ -348,7 +342,7 @@ final class RunningReplica implements Replica {
     public boolean isElecting() {
         List<Long> voters = opened.membership().view().confState().voters();
         return opened.consensus().member().leaderId() == 0
-                && voters.stream().filter(this::isInContact).count() * 2 > voters.size();
+                && Quorum.isMajority(voters, this::isInContact);
     }
 
     @Override

@@ -305,15 +305,6 @@ class MemberReplicasTest {
     }
 
     @Test
-    void damagedReplicaStaysWhileTheGroupNeedsItsVote() {
-        assertThat(RunningReplica.isDispensable(1, List.of(1L), _ -> true)).isFalse();
-        assertThat(RunningReplica.isDispensable(1, List.of(1L, 2L), _ -> true)).isFalse();
-        assertThat(RunningReplica.isDispensable(1, List.of(1L, 2L, 3L), id -> id != 3)).isFalse();
-        assertThat(RunningReplica.isDispensable(1, List.of(1L, 2L, 3L), _ -> true)).isTrue();
-        assertThat(RunningReplica.isDispensable(2, List.of(1L), _ -> true)).as("learner").isTrue();
-    }
-
-    @Test
     void replicaWithoutItsLogIsDamaged() throws Exception {
         TestHost host = host("a");
         host.replicas.found(SHOP, 1, null);
