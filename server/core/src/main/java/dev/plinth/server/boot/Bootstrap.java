@@ -15,7 +15,7 @@ import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.boot.process.LifecycleLog;
 import dev.plinth.server.boot.process.PortCheck;
-import dev.plinth.server.boot.takeover.Inheritance.ClosedFiles;
+import dev.plinth.server.boot.takeover.InheritedState.ClosedFiles;
 import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.config.ListenUrl;

@@ -1,7 +1,7 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.process.Lifecycle;
-import dev.plinth.server.boot.takeover.Inheritance;
+import dev.plinth.server.boot.takeover.InheritedState;
 import dev.plinth.server.boot.takeover.SocketTable;
 import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.config.ConfigRules;
@@ -79,10 +79,10 @@ final class DryRunStart {
                     TimeoutException,
                     InterruptedException {
         Log silent = Log.silent();
-        Inheritance inherited =
-                new Inheritance(
+        InheritedState inherited =
+                new InheritedState(
                         new SocketTable(silent),
-                        () -> new Inheritance.ClosedFiles(WritePath.BUFFERED_DSYNC, closed));
+                        () -> new InheritedState.ClosedFiles(WritePath.BUFFERED_DSYNC, closed));
         AtomicReference<@Nullable WriteAheadLog> wal = new AtomicReference<>();
         StartContext context =
                 new StartContext(

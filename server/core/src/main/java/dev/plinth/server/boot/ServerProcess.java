@@ -7,7 +7,7 @@ import dev.plinth.server.boot.process.LogSetup;
 import dev.plinth.server.boot.process.ProcessExit;
 import dev.plinth.server.boot.process.VersionReport;
 import dev.plinth.server.boot.takeover.HandOver;
-import dev.plinth.server.boot.takeover.Inheritance;
+import dev.plinth.server.boot.takeover.InheritedState;
 import dev.plinth.server.boot.takeover.TakeOver;
 import dev.plinth.server.boot.warmup.WarmUp;
 import dev.plinth.server.config.AdvertisedHost;
@@ -113,10 +113,10 @@ final class ServerProcess {
         logRunning(arguments);
         WarmUp warmUp = WarmUp.of(config, ScratchMember::start, new SystemClock(), log);
         if (!values.asksToTakeOver()) {
-            return serve(config, extensions, warmUp, Inheritance.none(log), null);
+            return serve(config, extensions, warmUp, InheritedState.none(log), null);
         }
         TakeOver takeOver = new TakeOver(config, environment, new SystemClock(), log);
-        Inheritance inherited;
+        InheritedState inherited;
         try {
             inherited =
                     takeOver.run(() -> {
@@ -178,7 +178,7 @@ final class ServerProcess {
             ServerConfig config,
             Extensions extensions,
             WarmUp warmUp,
-            Inheritance first,
+            InheritedState first,
             @Nullable TakeOver takeOver) {
         warmUp.memberStarts();
         if (config.identity().wasDataDirDefaulted()) {
@@ -188,7 +188,7 @@ final class ServerProcess {
                     config.identity().dataDir().toString());
         }
         try {
-            Inheritance inherited = first;
+            InheritedState inherited = first;
             while (true) {
                 Lifecycle lifecycle =
                         new Lifecycle(

@@ -2,7 +2,7 @@ package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.takeover.HandOver;
-import dev.plinth.server.boot.takeover.Inheritance;
+import dev.plinth.server.boot.takeover.InheritedState;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.storage.EngineOptions;
@@ -19,11 +19,11 @@ import java.util.function.BiConsumer;
 record StartContext(
         Disk disk,
         EngineOptions options,
-        Inheritance inheritance,
+        InheritedState inheritance,
         BiConsumer<OpenedMember, SocketLoops> onStarted,
         Runnable onFilesClosed) {
 
-    static StartContext ofServer(Inheritance inheritance, HandOver handOver) {
+    static StartContext ofServer(InheritedState inheritance, HandOver handOver) {
         return new StartContext(
                 new LinuxDisk(),
                 EngineOptions.SERVER,
@@ -37,7 +37,7 @@ record StartContext(
         return new StartContext(
                 new LinuxDisk(),
                 EngineOptions.SERVER,
-                Inheritance.none(log),
+                InheritedState.none(log),
                 (_, _) -> {},
                 () -> {});
     }

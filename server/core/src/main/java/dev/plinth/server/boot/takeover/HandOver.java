@@ -58,7 +58,7 @@ public final class HandOver {
     private static final long LINGER_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private record Successor(
-            Link link, OtherProcess process, Duration limit, OpenedMember member) {}
+            TakeOverConnection link, OtherProcess process, Duration limit, OpenedMember member) {}
 
     private final SocketTable sockets;
     private final Lifecycle lifecycle;
@@ -77,12 +77,12 @@ public final class HandOver {
 
     // Completed and changed under this lock.
     private final CompletableFuture<Void> stopping = new CompletableFuture<>();
-    private final Set<Link> links = new HashSet<>();
+    private final Set<TakeOverConnection> links = new HashSet<>();
 
     private volatile @Nullable ListeningSocket listener;
     private volatile @Nullable Successor successor;
     private volatile boolean isComplete;
-    private volatile @Nullable Inheritance leftOver;
+    private volatile @Nullable InheritedState leftOver;
 
     public HandOver(SocketTable sockets, Lifecycle lifecycle, Clock clock, Log log) {
         this.sockets = sockets;
@@ -100,7 +100,7 @@ public final class HandOver {
     private void listen(OpenedMember member, SocketLoops loops) {
         try {
             listener =
-                    LinkListener.open(
+                    TakeOverListener.open(
                             member.around().dir().root(), loops, link -> accepted(link, member));
         } catch (IOException e) {
             // No warning, because most members are never taken over.
@@ -111,7 +111,7 @@ public final class HandOver {
         }
     }
 
-    private synchronized void accepted(Link link, OpenedMember member) {
+    private synchronized void accepted(TakeOverConnection link, OpenedMember member) {
         if (stopping.isDone()) {
             link.close();
         } else {
@@ -123,7 +123,7 @@ public final class HandOver {
     private void stopListening() {
         synchronized (this) {
             stopping.complete(null);
-            links.forEach(Link::close);
+            links.forEach(TakeOverConnection::close);
         }
         worker.close();
         ListeningSocket open = listener;
@@ -132,7 +132,7 @@ public final class HandOver {
         }
     }
 
-    private void serve(Link link, OpenedMember member) {
+    private void serve(TakeOverConnection link, OpenedMember member) {
         try {
             converse(link, member);
         } catch (EOFException _) {
@@ -148,33 +148,37 @@ public final class HandOver {
         }
     }
 
-    private void converse(Link link, OpenedMember member) throws IOException {
+    private void converse(TakeOverConnection link, OpenedMember member) throws IOException {
         link.limitWaits(HELLO_LIMIT);
-        Message hello = link.receive();
-        hello.require(Link.HELLO);
+        TakeOverMessage hello = link.receive();
+        hello.require(TakeOverConnection.HELLO);
         Path dataDir = member.around().dir().root();
         if (isUnlocked(dataDir)) {
-            link.send(Message.of(Link.REFUSED, "reason", "no take-over has locked " + dataDir));
+            link.send(
+                    TakeOverMessage.of(
+                            TakeOverConnection.REFUSED,
+                            "reason",
+                            "no take-over has locked " + dataDir));
             return;
         }
         link.limitWaits(Polling.FOR_EVER);
-        if (!List.of(hello.text("versions").split(",", -1)).contains(Link.VERSION)) {
+        if (!List.of(hello.text("versions").split(",", -1)).contains(TakeOverConnection.VERSION)) {
             String reason =
                     "Plinth "
                             + Build.OWN.version()
                             + " only knows version "
-                            + Link.VERSION
+                            + TakeOverConnection.VERSION
                             + " of the take-over; restart it instead";
-            link.send(Message.of(Link.REFUSED, "reason", reason));
+            link.send(TakeOverMessage.of(TakeOverConnection.REFUSED, "reason", reason));
             return;
         }
         List<ListeningSocket> offered = introduce(link, member);
-        link.receive().require(Link.PREPARE);
+        link.receive().require(TakeOverConnection.PREPARE);
         log.info("hand-over: preparing", "new-pid", link.peer().pid());
         shortenNextStart(member);
         List<ListeningSocket> wanted;
         try {
-            link.send(Message.of(Link.PREPARED));
+            link.send(TakeOverMessage.of(TakeOverConnection.PREPARED));
             wanted = awaitSwitch(link, offered);
         } catch (EOFException e) {
             // Unlike an earlier end, this one belongs in the log.
@@ -202,7 +206,7 @@ public final class HandOver {
         }
     }
 
-    private synchronized boolean becomesSuccessor(Link link, OpenedMember member) {
+    private synchronized boolean becomesSuccessor(TakeOverConnection link, OpenedMember member) {
         if (!stopping.complete(null)) {
             return false;
         }
@@ -220,21 +224,22 @@ public final class HandOver {
     }
 
     /** Returns the sockets that it has sent, in their order. */
-    private List<ListeningSocket> introduce(Link link, OpenedMember member) throws IOException {
+    private List<ListeningSocket> introduce(TakeOverConnection link, OpenedMember member)
+            throws IOException {
         Map<ListeningSocket, SharedSocket> offered = sockets.all();
         for (SharedSocket socket : offered.values()) {
-            link.send(Message.offering(socket));
+            link.send(TakeOverMessage.offering(socket));
         }
         link.send(
-                Message.of(
-                        Link.MEMBER,
+                TakeOverMessage.of(
+                        TakeOverConnection.MEMBER,
                         "version",
-                        Link.VERSION,
+                        TakeOverConnection.VERSION,
                         "release",
                         Build.OWN.version(),
                         "wal",
-                        Link.identity(member.around().dir().wal())));
-        link.receive().require(Link.DESCRIPTORS);
+                        TakeOverConnection.identity(member.around().dir().wal())));
+        link.receive().require(TakeOverConnection.DESCRIPTORS);
         for (Map.Entry<ListeningSocket, SharedSocket> each : offered.entrySet()) {
             link.sendDescriptor(each.getValue().descriptor());
             if (!each.getKey().channel().isOpen()) {
@@ -246,18 +251,18 @@ public final class HandOver {
     }
 
     /** Returns the sockets that the new process has not dropped. */
-    private static List<ListeningSocket> awaitSwitch(Link link, List<ListeningSocket> offered)
-            throws IOException {
+    private static List<ListeningSocket> awaitSwitch(
+            TakeOverConnection link, List<ListeningSocket> offered) throws IOException {
         List<ListeningSocket> wanted = new ArrayList<>(offered);
-        Message next = link.receive();
-        for (; next.is(Link.DROP); next = link.receive()) {
+        TakeOverMessage next = link.receive();
+        for (; next.is(TakeOverConnection.DROP); next = link.receive()) {
             long number = next.number("number");
             if (number < 0 || number >= offered.size()) {
                 throw new IOException("there is no socket number " + number);
             }
             wanted.remove(offered.get((int) number));
         }
-        next.require(Link.SWITCH);
+        next.require(TakeOverConnection.SWITCH);
         return wanted;
     }
 
@@ -301,10 +306,10 @@ public final class HandOver {
         }
         List<SharedSocket> kept = sockets.takeKept();
 
-        try (Link link = next.link()) {
+        try (TakeOverConnection link = next.link()) {
             WriteAheadLog wal = next.member().wal();
             ClosedLog closed = wal == null ? null : wal.closedLog().orElse(null);
-            link.send(Message.releasing(measuredPath(next.member()), closed));
+            link.send(TakeOverMessage.releasing(measuredPath(next.member()), closed));
             awaitStart(next);
         } catch (IOException e) {
             log.warn(
@@ -314,7 +319,7 @@ public final class HandOver {
                     "error",
                     e.getMessage());
             boolean _ = next.process().awaitEnd(END_LIMIT, clock);
-            leftOver = Inheritance.of(kept, () -> Inheritance.ClosedFiles.UNKNOWN, log);
+            leftOver = InheritedState.of(kept, () -> InheritedState.ClosedFiles.UNKNOWN, log);
             return;
         }
         isComplete = true;
@@ -330,7 +335,7 @@ public final class HandOver {
     private void awaitStart(Successor next) throws IOException {
         next.link().limitWaits(next.limit());
         try {
-            next.link().receive().require(Link.STARTED);
+            next.link().receive().require(TakeOverConnection.STARTED);
         } catch (SocketTimeoutException e) {
             String late = "it has not started within " + GoDuration.format(next.limit().toNanos());
             if (next.process().kill()) {
@@ -343,7 +348,7 @@ public final class HandOver {
                     "error",
                     late);
             next.link().limitWaits(Polling.FOR_EVER);
-            next.link().receive().require(Link.STARTED);
+            next.link().receive().require(TakeOverConnection.STARTED);
         }
     }
 
@@ -361,8 +366,8 @@ public final class HandOver {
     }
 
     /** What the next member of this process starts with. */
-    public Inheritance forNextStart() {
-        Inheritance left = leftOver;
-        return left == null ? Inheritance.none(log) : left;
+    public InheritedState forNextStart() {
+        InheritedState left = leftOver;
+        return left == null ? InheritedState.none(log) : left;
     }
 }

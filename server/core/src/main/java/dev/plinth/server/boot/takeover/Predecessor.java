@@ -25,7 +25,10 @@ import org.jspecify.annotations.Nullable;
  * @param sockets those that it has offered. Closing this closes them
  */
 record Predecessor(
-        OtherProcess process, String program, @Nullable Link link, List<SharedSocket> sockets)
+        OtherProcess process,
+        String program,
+        @Nullable TakeOverConnection link,
+        List<SharedSocket> sockets)
         implements AutoCloseable {
     private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(30);
 
@@ -43,7 +46,7 @@ record Predecessor(
     }
 
     private static @Nullable Predecessor ask(DataDir dir) throws IOException, StartException {
-        Link link = Link.connect(dir.root());
+        TakeOverConnection link = TakeOverConnection.connect(dir.root());
         if (link == null) {
             return null;
         }
@@ -55,7 +58,9 @@ record Predecessor(
             // Any user could have taken the name.
             if (peer.uid() == 0
                     || Preconditions.mayTakeOver(
-                            peer.uid(), Link.ownerOf(dir.root()), OtherProcess.ownUser())) {
+                            peer.uid(),
+                            TakeOverConnection.ownerOf(dir.root()),
+                            OtherProcess.ownUser())) {
                 requireOwner(dir, peer.uid());
                 String release = greet(link, dir, sockets);
                 found =
@@ -74,16 +79,19 @@ record Predecessor(
     }
 
     /** Collects its sockets, and returns its release. */
-    private static String greet(Link link, DataDir dir, List<SharedSocket> sockets)
+    private static String greet(TakeOverConnection link, DataDir dir, List<SharedSocket> sockets)
             throws IOException, StartException {
-        link.send(Message.of(Link.HELLO, "versions", Link.VERSION));
+        link.send(
+                TakeOverMessage.of(
+                        TakeOverConnection.HELLO, "versions", TakeOverConnection.VERSION));
         List<SharedSocket> offered = new ArrayList<>();
-        Message next = link.receive();
-        for (; next.is(Link.SOCKET); next = link.receive()) {
+        TakeOverMessage next = link.receive();
+        for (; next.is(TakeOverConnection.SOCKET); next = link.receive()) {
             offered.add(next.socket());
         }
-        next.require(Link.MEMBER);
-        if (!Files.exists(dir.wal()) || !next.text("wal").equals(Link.identity(dir.wal()))) {
+        next.require(TakeOverConnection.MEMBER);
+        if (!Files.exists(dir.wal())
+                || !next.text("wal").equals(TakeOverConnection.identity(dir.wal()))) {
             throw new StartException(
                     "the running member does not have its log in "
                             + dir.wal()
@@ -121,7 +129,7 @@ record Predecessor(
     private static void requireOwner(DataDir dir, int runningUser)
             throws IOException, StartException {
         if (!Preconditions.mayTakeOver(
-                OtherProcess.ownUser(), Link.ownerOf(dir.root()), runningUser)) {
+                OtherProcess.ownUser(), TakeOverConnection.ownerOf(dir.root()), runningUser)) {
             throw new StartException(
                     "only the owner of %s may take over; run this command as the user %s"
                             .formatted(dir.root(), Files.getOwner(dir.root()).getName()));

@@ -2,7 +2,7 @@ package dev.plinth.server.boot.takeover;
 
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.process.SystemdNotifier;
-import dev.plinth.server.boot.takeover.Inheritance.ClosedFiles;
+import dev.plinth.server.boot.takeover.InheritedState.ClosedFiles;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
@@ -80,7 +80,7 @@ public final class TakeOver {
      * @param warmUp runs if there is a process to replace, while that serves
      * @throws StartException if that process goes on
      */
-    public Inheritance run(Runnable warmUp) throws StartException {
+    public InheritedState run(Runnable warmUp) throws StartException {
         try {
             lockDirectory();
             OtherProcess process;
@@ -143,10 +143,10 @@ public final class TakeOver {
         }
     }
 
-    private Inheritance nobodyThere() {
+    private InheritedState nobodyThere() {
         log.info("take-over: no process has the data open; starting as usual");
         unlockDirectory();
-        return Inheritance.none(log);
+        return InheritedState.none(log);
     }
 
     private void check(Predecessor old) throws StartException {
@@ -184,7 +184,7 @@ public final class TakeOver {
         return old;
     }
 
-    private Inheritance replace(OtherProcess known) throws IOException, StartException {
+    private InheritedState replace(OtherProcess known) throws IOException, StartException {
         Predecessor old = findAgain(known);
         if (old == null) {
             return nobodyThere();
@@ -193,8 +193,8 @@ public final class TakeOver {
             // The start must not stop for the garbage of the warm-up.
             System.gc();
             reached("warm", old.process());
-            Link link = old.link();
-            Inheritance left = link == null ? terminate(old) : switchWith(old, link);
+            TakeOverConnection link = old.link();
+            InheritedState left = link == null ? terminate(old) : switchWith(old, link);
             replaced = old;
             return left;
         } catch (IOException | StartException e) {
@@ -203,7 +203,7 @@ public final class TakeOver {
         }
     }
 
-    private Inheritance terminate(Predecessor old) throws StartException {
+    private InheritedState terminate(Predecessor old) throws StartException {
         long pid = old.process().pid();
         log.info(
                 "take-over: the running process cannot hand over; stopping it with SIGTERM",
@@ -218,12 +218,13 @@ public final class TakeOver {
         }
         boolean _ = old.process().awaitEnd(Polling.FOR_EVER, clock);
         reached("released", old.process());
-        return Inheritance.none(log);
+        return InheritedState.none(log);
     }
 
-    private Inheritance switchWith(Predecessor old, Link link) throws IOException, StartException {
+    private InheritedState switchWith(Predecessor old, TakeOverConnection link)
+            throws IOException, StartException {
         List<SharedSocket> wanted = new ArrayList<>();
-        List<Message> drops = new ArrayList<>();
+        List<TakeOverMessage> drops = new ArrayList<>();
         List<SharedSocket> offered = old.takeSockets();
         for (int number = 0; number < offered.size(); number++) {
             SharedSocket socket = offered.get(number);
@@ -231,22 +232,22 @@ public final class TakeOver {
                 wanted.add(socket);
             } else {
                 socket.close();
-                drops.add(Message.of(Link.DROP, "number", number));
+                drops.add(TakeOverMessage.of(TakeOverConnection.DROP, "number", number));
             }
         }
 
         try {
             link.limitWaits(PREPARE_LIMIT);
-            link.send(Message.of(Link.PREPARE));
-            link.receive().require(Link.PREPARED);
+            link.send(TakeOverMessage.of(TakeOverConnection.PREPARE));
+            link.receive().require(TakeOverConnection.PREPARED);
             reached("prepared", old.process());
             // There is no way back, however long the old process needs for its files.
             link.limitWaits(Polling.FOR_EVER);
-            for (Message drop : drops) {
+            for (TakeOverMessage drop : drops) {
                 link.send(drop);
             }
             switchNanos = clock.monotonicNanos();
-            link.send(Message.of(Link.SWITCH));
+            link.send(TakeOverMessage.of(TakeOverConnection.SWITCH));
             reached("switching", old.process());
         } catch (EOFException _) {
             closedFiles = awaitEnd(old);
@@ -256,14 +257,15 @@ public final class TakeOver {
             var _ = awaitRelease(old, link);
         }
         // The member sets up its sockets and reads its certificates while the old one stops.
-        return Inheritance.of(wanted, () -> awaitRelease(old, link), log);
+        return InheritedState.of(wanted, () -> awaitRelease(old, link), log);
     }
 
-    private ClosedFiles awaitRelease(Predecessor old, Link link) throws StartException {
+    private ClosedFiles awaitRelease(Predecessor old, TakeOverConnection link)
+            throws StartException {
         if (closedFiles == null) {
             try {
-                Message released = link.receive();
-                released.require(Link.RELEASED);
+                TakeOverMessage released = link.receive();
+                released.require(TakeOverConnection.RELEASED);
                 closedFiles = new ClosedFiles(released.writePath(), released.closedLog());
                 reached("released", old.process());
             } catch (EOFException _) {
@@ -310,11 +312,11 @@ public final class TakeOver {
     private void complete(Predecessor old) {
         long tookNanos = clock.monotonicNanos() - switchNanos;
         reached("started", old.process());
-        Link link = old.link();
+        TakeOverConnection link = old.link();
         try (old) {
             if (link != null) {
                 SystemdNotifier.setMainProcess(notifySocket, ProcessHandle.current().pid(), log);
-                link.send(Message.of(Link.STARTED));
+                link.send(TakeOverMessage.of(TakeOverConnection.STARTED));
             }
         } catch (IOException _) {
             // It has ended already.

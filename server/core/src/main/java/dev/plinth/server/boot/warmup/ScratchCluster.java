@@ -142,7 +142,7 @@ final class ScratchCluster implements AutoCloseable {
     }
 
     /** Starts the members, and connects clients to them in turn. */
-    List<ScratchClient> start(ScratchHost.Starter starter, int clients, Pace pace)
+    List<ScratchClient> start(ScratchHost.Starter starter, int clients, WarmUpPacer pace)
             throws StartException, IOException, InterruptedException {
         MemoryDisk disk = new MemoryDisk();
         parts.onClose("files", disk);
@@ -254,7 +254,7 @@ final class ScratchCluster implements AutoCloseable {
         }
     }
 
-    private void awaitServing(List<ScratchHost.Started> members, Pace pace)
+    private void awaitServing(List<ScratchHost.Started> members, WarmUpPacer pace)
             throws StartException, IOException, InterruptedException {
         int polls = 0;
         for (ScratchHost.Started member : members) {

@@ -54,10 +54,10 @@ final class ScratchWork implements WarmUp.Work {
         var system = (UnixOperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
         Headroom headroom = Headroom.ofProcess(system, clock);
         try (RunQueue machine = RunQueue.open(Path.of("/"))) {
-            SpareTime spare =
-                    new SpareTime(
+            IdleCpuDetector spare =
+                    new IdleCpuDetector(
                             millicores, clock, system::getProcessCpuTime, machine::hasIdleCore);
-            Pace pace =
+            WarmUpPacer pace =
                     () -> {
                         while (true) {
                             require(isWanted);
@@ -93,7 +93,7 @@ final class ScratchWork implements WarmUp.Work {
      * Replaces the cluster whenever its log is full. That bounds the memory, and the compilers also
      * see the branches that only new connections and stores take.
      */
-    private void run(ScratchCluster.Shape shape, int rounds, Pace pace)
+    private void run(ScratchCluster.Shape shape, int rounds, WarmUpPacer pace)
             throws StartException, IOException, InterruptedException {
         SplittableRandom random = new SplittableRandom(0);
         for (int round = 0; round < rounds; ) {

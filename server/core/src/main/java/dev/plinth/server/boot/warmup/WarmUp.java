@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>The <em>first calls</em> initialize the classes of a request, and bring their methods to
  *       the quick compiler. They run while the member opens its files, if a core would be idle.
  *   <li><em>All calls</em> bring them to the optimizing compiler. They begin once the member runs,
- *       and use only {@link SpareTime}.
+ *       and use only {@link IdleCpuDetector}.
  * </ol>
  */
 public final class WarmUp {

@@ -192,7 +192,8 @@ class TakeOverIT {
         Path data = Files.createDirectory(dir.resolve("m"));
         try (ClusterNode node = ClusterNode.plinth("m", dir)) {
             try (SocketLoops loops = SocketLoops.open(1);
-                    ListeningSocket _ = LinkListener.open(data, loops, Link::close)) {
+                    ListeningSocket _ =
+                            TakeOverListener.open(data, loops, TakeOverConnection::close)) {
                 alone(node, "--warm-up=false").process().awaitLine("cannot listen for a take-over");
             }
             try (ServerProcess old = node.process()) {
@@ -202,22 +203,24 @@ class TakeOverIT {
             }
 
             // The member begins to listen in the background.
-            AtomicReference<Link> connected = new AtomicReference<>();
+            AtomicReference<TakeOverConnection> connected = new AtomicReference<>();
             assertThat(Polling.until(() -> connects(data, connected), LIMIT, new SystemClock()))
                     .isTrue();
-            try (Link link = connected.get()) {
+            try (TakeOverConnection link = connected.get()) {
                 link.limitWaits(LIMIT);
-                link.send(Message.of(Link.HELLO, "versions", Link.VERSION));
-                assertThatThrownBy(() -> link.receive().require(Link.SOCKET))
+                link.send(
+                        TakeOverMessage.of(
+                                TakeOverConnection.HELLO, "versions", TakeOverConnection.VERSION));
+                assertThatThrownBy(() -> link.receive().require(TakeOverConnection.SOCKET))
                         .hasMessageContaining("no take-over has locked");
             }
             assertThat(node.revision()).isOne();
         }
     }
 
-    private static boolean connects(Path data, AtomicReference<Link> result) {
+    private static boolean connects(Path data, AtomicReference<TakeOverConnection> result) {
         try {
-            Link link = Link.connect(data);
+            TakeOverConnection link = TakeOverConnection.connect(data);
             if (link != null) {
                 result.set(link);
             }

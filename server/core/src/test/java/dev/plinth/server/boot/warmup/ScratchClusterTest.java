@@ -63,7 +63,7 @@ class ScratchClusterTest {
     void aStartThatIsNoLongerWantedStopsTheMembersThatRun() {
         ScratchCluster.Shape shape = new ScratchCluster.Shape(3, false, false, null, List.of());
         AtomicInteger turns = new AtomicInteger();
-        Pace twoMembers =
+        WarmUpPacer twoMembers =
                 () -> {
                     if (turns.incrementAndGet() > 2) {
                         throw new InterruptedException();

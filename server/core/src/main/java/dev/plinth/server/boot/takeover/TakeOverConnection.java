@@ -32,7 +32,7 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connection between the old and the new process. Each {@link Message} is a line. Later
+ * The connection between the old and the new process. Each {@link TakeOverMessage} is a line. Later
  * releases must take over from this one, so the socket's name and these messages keep their
  * meaning:
  *
@@ -59,7 +59,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The calls block. They throw {@link EOFException} once the connection has ended, and {@link
  * SocketTimeoutException} after their limit. One thread at a time, but any may close it.
  */
-final class Link implements AutoCloseable {
+final class TakeOverConnection implements AutoCloseable {
     static final String VERSION = "1";
 
     static final String HELLO = "hello";
@@ -86,7 +86,8 @@ final class Link implements AutoCloseable {
 
     private Duration limit = Polling.FOR_EVER;
 
-    private Link(EpollDomainSocketChannel channel, Runnable afterClose) throws IOException {
+    private TakeOverConnection(EpollDomainSocketChannel channel, Runnable afterClose)
+            throws IOException {
         this.channel = channel;
         this.peer = channel.peerCredentials();
         this.afterClose = afterClose;
@@ -94,12 +95,12 @@ final class Link implements AutoCloseable {
         var _ = channel.closeFuture().addListener(_ -> received.add(END));
     }
 
-    static Link accepted(EpollDomainSocketChannel channel) throws IOException {
-        return new Link(channel, () -> {});
+    static TakeOverConnection accepted(EpollDomainSocketChannel channel) throws IOException {
+        return new TakeOverConnection(channel, () -> {});
     }
 
     /** Connects to the member of a data directory. Returns null if none listens. */
-    static @Nullable Link connect(Path dataDir) throws IOException {
+    static @Nullable TakeOverConnection connect(Path dataDir) throws IOException {
         if (!SocketLoops.hasEpoll()) {
             return null;
         }
@@ -114,7 +115,8 @@ final class Link implements AutoCloseable {
                         .awaitUninterruptibly();
         try {
             if (connected.isSuccess()) {
-                return new Link((EpollDomainSocketChannel) connected.channel(), loops::close);
+                return new TakeOverConnection(
+                        (EpollDomainSocketChannel) connected.channel(), loops::close);
             }
         } catch (IOException _) {
             // The other side has closed the connection already.
@@ -155,7 +157,7 @@ final class Link implements AutoCloseable {
         limit = newLimit;
     }
 
-    void send(Message message) throws IOException {
+    void send(TakeOverMessage message) throws IOException {
         write(Unpooled.copiedBuffer(message.encode() + "\n", UTF_8));
     }
 
@@ -174,15 +176,15 @@ final class Link implements AutoCloseable {
         }
     }
 
-    Message receive() throws IOException {
-        return Message.decode(next(String.class));
+    TakeOverMessage receive() throws IOException {
+        return TakeOverMessage.decode(next(String.class));
     }
 
     /** Asks for the descriptors of so many sockets. The receiver must close them. */
     void receiveDescriptors(int count, IntConsumer receiver) throws IOException {
         // Netty reads either bytes or descriptors, so the other side must wait for each change.
         channel.config().setReadMode(DomainSocketReadMode.FILE_DESCRIPTORS);
-        send(Message.of(DESCRIPTORS));
+        send(TakeOverMessage.of(DESCRIPTORS));
         for (int i = 0; i < count; i++) {
             receiver.accept(next(FileDescriptor.class).intValue());
         }

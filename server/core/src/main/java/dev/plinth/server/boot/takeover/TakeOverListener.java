@@ -11,30 +11,31 @@ import java.nio.file.Path;
 import java.util.function.Consumer;
 
 /** Accepts the connections of those processes that may take over a member. */
-final class LinkListener {
-    private LinkListener() {}
+final class TakeOverListener {
+    private TakeOverListener() {}
 
     /**
      * Begins to listen, until the result is closed.
      *
      * @param onLink runs on an event loop
      */
-    static ListeningSocket open(Path dataDir, SocketLoops loops, Consumer<Link> onLink)
+    static ListeningSocket open(
+            Path dataDir, SocketLoops loops, Consumer<TakeOverConnection> onLink)
             throws IOException {
         if (!loops.isNative()) {
             throw new IOException("that needs the epoll transport");
         }
-        int owner = Link.ownerOf(dataDir);
+        int owner = TakeOverConnection.ownerOf(dataDir);
         int self = OtherProcess.ownUser();
         ListeningSocket socket =
                 ListeningSocket.bind(
                         new ServerBootstrap()
                                 .group(loops.peerLoop())
                                 .channel(EpollServerDomainSocketChannel.class),
-                        Link.addressFor(dataDir));
+                        TakeOverConnection.addressFor(dataDir));
         socket.accept(connection -> {
             if (Preconditions.mayTakeOver(userOf(connection), owner, self)) {
-                onLink.accept(Link.accepted((EpollDomainSocketChannel) connection));
+                onLink.accept(TakeOverConnection.accepted((EpollDomainSocketChannel) connection));
             } else {
                 // Without a thread or a line in the log, because any user can connect.
                 var _ = connection.close();

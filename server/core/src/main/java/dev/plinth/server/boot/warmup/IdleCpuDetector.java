@@ -11,7 +11,7 @@ import java.util.function.LongSupplier;
  * <p>A low priority would not do. It does not keep a process from using up its quota, and a starved
  * thread delays each garbage collection, and so all requests. One thread.
  */
-final class SpareTime {
+final class IdleCpuDetector {
     /** Saving more would allow a burst that exceeds a quota. The kernel counts in 10 ms. */
     static final long CREDIT_NANOS_MAX = 20_000_000;
 
@@ -30,7 +30,8 @@ final class SpareTime {
      * @param millicores what the process may use
      * @param usedNanos its CPU time
      */
-    SpareTime(int millicores, Clock clock, LongSupplier usedNanos, BooleanSupplier hasIdleCore) {
+    IdleCpuDetector(
+            int millicores, Clock clock, LongSupplier usedNanos, BooleanSupplier hasIdleCore) {
         this.millicores = millicores;
         this.clock = clock;
         this.usedNanos = usedNanos;

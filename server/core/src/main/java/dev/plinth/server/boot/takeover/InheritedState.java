@@ -8,7 +8,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** What a member gets from the one before it on its data directory, which may still be stopping. */
-public record Inheritance(SocketTable sockets, Release release) {
+public record InheritedState(SocketTable sockets, Release release) {
     /**
      * What the old member knows about the files that it has closed.
      *
@@ -26,13 +26,13 @@ public record Inheritance(SocketTable sockets, Release release) {
     }
 
     /** For an ordinary start. */
-    public static Inheritance none(Log log) {
+    public static InheritedState none(Log log) {
         return of(List.of(), () -> ClosedFiles.UNKNOWN, log);
     }
 
-    static Inheritance of(List<SharedSocket> sockets, Release release, Log log) {
+    static InheritedState of(List<SharedSocket> sockets, Release release, Log log) {
         SocketTable table = new SocketTable(log);
         table.inherit(sockets);
-        return new Inheritance(table, release);
+        return new InheritedState(table, release);
     }
 }

@@ -14,21 +14,21 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A message on a {@link Link}: a word, and then pairs like {@code key=value}, with spaces between
- * them. The values are encoded as in a URL.
+ * A message on a {@link TakeOverConnection}: a word, and then pairs like {@code key=value}, with
+ * spaces between them. The values are encoded as in a URL.
  */
-record Message(String verb, Map<String, String> fields) {
-    static Message of(String verb, Object... keysAndValues) {
+record TakeOverMessage(String verb, Map<String, String> fields) {
+    static TakeOverMessage of(String verb, Object... keysAndValues) {
         Map<String, String> fields = new LinkedHashMap<>();
         for (int i = 0; i < keysAndValues.length; i += 2) {
             fields.put(keysAndValues[i].toString(), keysAndValues[i + 1].toString());
         }
-        return new Message(verb, fields);
+        return new TakeOverMessage(verb, fields);
     }
 
-    static Message offering(SharedSocket socket) {
+    static TakeOverMessage offering(SharedSocket socket) {
         return of(
-                Link.SOCKET,
+                TakeOverConnection.SOCKET,
                 "host",
                 socket.address().host(),
                 "port",
@@ -45,7 +45,7 @@ record Message(String verb, Map<String, String> fields) {
                 SharedSocket.NO_DESCRIPTOR);
     }
 
-    static Message releasing(@Nullable WritePath path, @Nullable ClosedLog log) {
+    static TakeOverMessage releasing(@Nullable WritePath path, @Nullable ClosedLog log) {
         List<Object> fields = new ArrayList<>();
         if (path != null) {
             fields.addAll(List.of("write-path", path.label()));
@@ -56,7 +56,7 @@ record Message(String verb, Map<String, String> fields) {
             fields.addAll(
                     List.of("replay-offset", log.replayOffset(), "replay-crc", log.replayCrc()));
         }
-        return of(Link.RELEASED, fields.toArray());
+        return of(TakeOverConnection.RELEASED, fields.toArray());
     }
 
     /** Null if there is none. The log is then opened as after any stop. */
@@ -90,7 +90,7 @@ record Message(String verb, Map<String, String> fields) {
         return text.toString();
     }
 
-    static Message decode(String text) throws IOException {
+    static TakeOverMessage decode(String text) throws IOException {
         String[] words = text.split(" ", -1);
         Map<String, String> fields = new LinkedHashMap<>();
         try {
@@ -101,7 +101,7 @@ record Message(String verb, Map<String, String> fields) {
         } catch (IllegalArgumentException e) {
             throw new IOException("malformed message \"" + words[0] + "\"", e);
         }
-        return new Message(words[0], fields);
+        return new TakeOverMessage(words[0], fields);
     }
 
     boolean is(String wanted) {
@@ -110,7 +110,7 @@ record Message(String verb, Map<String, String> fields) {
 
     /** Fails unless this is the message that must come now. */
     void require(String wanted) throws IOException {
-        if (is(Link.REFUSED)) {
+        if (is(TakeOverConnection.REFUSED)) {
             throw new IOException(text("reason"));
         }
         if (!is(wanted)) {

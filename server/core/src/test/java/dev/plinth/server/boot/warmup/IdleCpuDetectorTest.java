@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class SpareTimeTest {
+class IdleCpuDetectorTest {
     private static final long MILLI = 1_000_000;
 
     private long now;
@@ -29,7 +29,8 @@ class SpareTimeTest {
                 }
             };
 
-    private final SpareTime halfACore = new SpareTime(500, clock, () -> used, () -> hasIdleCore);
+    private final IdleCpuDetector halfACore =
+            new IdleCpuDetector(500, clock, () -> used, () -> hasIdleCore);
 
     /** Works whenever it may, and returns for how many milliseconds it did. */
     private int work(int millis, long othersNanosPerMilli) {

@@ -3,7 +3,7 @@ package dev.plinth.server.boot.warmup;
 import java.io.IOException;
 
 /** Decides when a warm-up takes its next step. */
-interface Pace {
+interface WarmUpPacer {
     /**
      * Waits until nobody else wants the time.
      *

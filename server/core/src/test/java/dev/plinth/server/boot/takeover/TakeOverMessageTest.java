@@ -9,7 +9,7 @@ import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
 /** Other releases read and write these texts. */
-class MessageTest {
+class TakeOverMessageTest {
     @Test
     void socketKeepsItsText() throws IOException {
         SharedSocket socket =
@@ -19,18 +19,19 @@ class MessageTest {
                         SharedSocket.NO_DESCRIPTOR);
         String text = "socket host=%2Frun%2Fa+b%3D%C3%BC port=-1 keyspace=false";
 
-        assertThat(Message.offering(socket).encode()).isEqualTo(text);
-        assertThat(Message.decode(text + " later=1 bare").socket()).isEqualTo(socket);
+        assertThat(TakeOverMessage.offering(socket).encode()).isEqualTo(text);
+        assertThat(TakeOverMessage.decode(text + " later=1 bare").socket()).isEqualTo(socket);
     }
 
     @Test
     void writePathKeepsItsTextAndIsOptional() throws IOException {
         String text = "released write-path=direct%2Bdsync";
 
-        assertThat(Message.releasing(WritePath.DIRECT_DSYNC, null).encode()).isEqualTo(text);
-        assertThat(Message.decode(text).writePath()).isEqualTo(WritePath.DIRECT_DSYNC);
-        assertThat(Message.decode("released write-path=unknown").writePath()).isNull();
-        assertThat(Message.releasing(null, null).writePath()).isNull();
+        assertThat(TakeOverMessage.releasing(WritePath.DIRECT_DSYNC, null).encode())
+                .isEqualTo(text);
+        assertThat(TakeOverMessage.decode(text).writePath()).isEqualTo(WritePath.DIRECT_DSYNC);
+        assertThat(TakeOverMessage.decode("released write-path=unknown").writePath()).isNull();
+        assertThat(TakeOverMessage.releasing(null, null).writePath()).isNull();
     }
 
     @Test
@@ -39,19 +40,23 @@ class MessageTest {
         String text =
                 "released mark-index=9 mark-term=2 segment=0-0.wal end-offset=128 replay-offset=64 replay-crc=-5";
 
-        assertThat(Message.releasing(null, log).encode()).isEqualTo(text);
-        assertThat(Message.decode(text).closedLog()).isEqualTo(log);
-        assertThat(Message.decode("released").closedLog()).isNull();
+        assertThat(TakeOverMessage.releasing(null, log).encode()).isEqualTo(text);
+        assertThat(TakeOverMessage.decode(text).closedLog()).isEqualTo(log);
+        assertThat(TakeOverMessage.decode("released").closedLog()).isNull();
     }
 
     @Test
     void unexpectedMessagesAreErrorsThatSayWhy() {
-        assertThatThrownBy(() -> Message.decode("refused reason=not+now").require(Link.MEMBER))
+        assertThatThrownBy(() ->
+                        TakeOverMessage.decode("refused reason=not+now")
+                                .require(TakeOverConnection.MEMBER))
                 .hasMessage("not now");
-        assertThatThrownBy(() -> Message.decode("switch").require(Link.PREPARE))
+        assertThatThrownBy(
+                        () -> TakeOverMessage.decode("switch").require(TakeOverConnection.PREPARE))
                 .hasMessage("expected the message \"prepare\", got \"switch\"");
-        assertThatThrownBy(() -> Message.decode("drop number=%")).isInstanceOf(IOException.class);
-        assertThatThrownBy(() -> Message.decode("drop number=x").number("number"))
+        assertThatThrownBy(() -> TakeOverMessage.decode("drop number=%"))
+                .isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> TakeOverMessage.decode("drop number=x").number("number"))
                 .isInstanceOf(IOException.class);
     }
 }
