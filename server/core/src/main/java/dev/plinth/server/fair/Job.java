@@ -3,7 +3,7 @@ package dev.plinth.server.fair;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A piece of work in a {@link Scheduler}. Calls extend this, so that scheduling them allocates
+ * A piece of work in a {@link Scheduler}. What waits extends this, so that scheduling it allocates
  * nothing. A job whose turn has ended may ask for another one. Any thread.
  */
 public abstract class Job {

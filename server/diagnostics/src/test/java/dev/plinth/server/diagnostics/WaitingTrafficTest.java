@@ -42,16 +42,21 @@ class WaitingTrafficTest {
                         now += 5;
                         respond(1, ResponseBody.EMPTY);
                     }
+
+                    @Override
+                    public void resume() {
+                        run();
+                    }
                 };
         call.asks(PutRequest.getDefaultInstance());
         call.madeBy(user);
-        call.message(new byte[0], 0, 0);
+        call.reader().message(new byte[0], 0, 0);
         if (waitNanos == 0) {
-            call.halfClosed();
+            call.reader().halfClosed();
         } else {
-            call.suspend();
+            call.permit().suspend();
             now += waitNanos;
-            call.resumeLater();
+            call.permit().resumeLater();
         }
     }
 

@@ -71,7 +71,7 @@ final class PessimisticCharging implements ResponseCharging {
     }
 
     @Override
-    public boolean reserve(Memory call, long estimatedBytes, long keptBytes, Runnable retry)
+    public boolean reserveOrWait(Memory call, long estimatedBytes, long keptBytes, Runnable retry)
             throws RefusedException {
         long bytes = estimatedBytes + keptBytes;
         long kept = keptBytes / bytesPerKeptValue;
@@ -82,7 +82,7 @@ final class PessimisticCharging implements ResponseCharging {
         if (kept > 0) {
             Reservation.checkAttainable(memory, bytes, largest -> remedy(kept, largest));
         }
-        return call.reserve(bytes, retry);
+        return call.reserveOrWait(bytes, retry);
     }
 
     private String remedy(long kept, long largestBytes) {

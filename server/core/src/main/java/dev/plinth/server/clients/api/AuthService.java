@@ -8,6 +8,7 @@ import dev.plinth.api.etcdserverpb.AuthenticateRequest;
 import dev.plinth.api.etcdserverpb.AuthenticateResponse;
 import dev.plinth.api.etcdserverpb.InternalAuthenticateRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.server.clients.call.CallBarrier;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.UnaryCall;
@@ -90,7 +91,7 @@ final class AuthService {
         public void applied(ApplyResult result) {
             int bytes = result instanceof ApplyResult.Done(_, var body) ? body.size() : 0;
             if (bytes <= SMALL_RESPONSE_BYTES
-                    || call.reserve(bytes, () -> call.call().later(this::repeat))) {
+                    || call.permit().reserveOrWait(bytes, () -> call.call().later(this::repeat))) {
                 Proposer.respond(call, result);
             }
         }
@@ -192,24 +193,26 @@ final class AuthService {
     /** Runs a step on the password threads. Rejects the call if too many steps are waiting. */
     private void slowly(UnaryCall call, SlowStep step) {
         try {
-            call.runOn(
-                    slow,
-                    () -> {
-                        if (call.isAbandoned()) {
-                            // Otherwise, a retry would wait for the passwords of all earlier
-                            // attempts.
-                            call.fail(Status.CANCELLED);
-                            return;
-                        }
-                        try {
-                            step.run();
-                        } catch (RefusedException refused) {
-                            call.refuse(refused);
-                        } catch (RuntimeException | Error fault) {
-                            // On these threads, no one else would end the call.
-                            call.failWith(fault);
-                        }
-                    });
+            call.permit()
+                    .runOn(
+                            slow,
+                            () -> {
+                                if (call.permit().isAbandoned()) {
+                                    // Otherwise, a retry would wait for the passwords of all
+                                    // earlier
+                                    // attempts.
+                                    call.fail(Status.CANCELLED);
+                                    return;
+                                }
+                                try {
+                                    step.run();
+                                } catch (RefusedException refused) {
+                                    call.refuse(refused);
+                                } catch (RuntimeException | Error fault) {
+                                    // On these threads, no one else would end the call.
+                                    call.failWith(fault);
+                                }
+                            });
         } catch (RejectedExecutionException _) {
             call.refuse(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
         }

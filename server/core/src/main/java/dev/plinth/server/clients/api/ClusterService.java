@@ -12,6 +12,7 @@ import dev.plinth.api.etcdserverpb.MemberRemoveRequest;
 import dev.plinth.api.etcdserverpb.MemberRemoveResponse;
 import dev.plinth.api.etcdserverpb.MemberUpdateRequest;
 import dev.plinth.api.etcdserverpb.MemberUpdateResponse;
+import dev.plinth.server.clients.call.CallBarrier;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.clients.call.UnaryCall;

@@ -12,7 +12,7 @@ import dev.plinth.server.clients.encoding.FastPathWrite;
 import dev.plinth.server.clients.encoding.PlainEncoding;
 import dev.plinth.server.clients.encoding.QuotaNormalizer;
 import dev.plinth.server.clients.encoding.RequestDecoder;
-import dev.plinth.server.clients.policy.ResponseCharging;
+import dev.plinth.server.clients.encoding.TxnSizePrecheck;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Flow;
@@ -34,8 +34,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>One thread at a time works on it.
  */
-final class KvCall extends UnaryCall
-        implements Proposal, KeptRequest, CancellationCheck, ResponseCharging.Memory {
+final class KvCall extends UnaryCall implements Proposal, KeptRequest, CancellationCheck {
     enum Kind {
         RANGE(0, RequestDecoder.of(KVGrpc.getRangeMethod())),
         PUT(InternalRaftRequest.PUT_FIELD_NUMBER, RequestDecoder.of(KVGrpc.getPutMethod())),
@@ -56,9 +55,19 @@ final class KvCall extends UnaryCall
         }
     }
 
+    private static final byte[] NO_REQUEST = new byte[0];
+
     private final Admission admission;
     private final Kind kind;
+
+    // The encoded request, from the start of the method on.
+    private byte[] array = NO_REQUEST;
+    private int offset;
+    private int length;
+
+    /** What {@link FastPathWrite} has found. */
     private long summary = FastPathWrite.NEEDS_DECODING;
+
     private @Nullable Message message;
     private boolean isRead;
     private long requestId;
@@ -78,9 +87,6 @@ final class KvCall extends UnaryCall
 
     /** Null until it is needed, and if calls are not scheduled. */
     @Nullable Flow flow;
-
-    /** From then on, the log has work with it even if its client goes away. */
-    private volatile boolean isProposed;
 
     KvCall(Call call, Shared shared, Admission admission, Kind kind) {
         super(call, shared, null);
@@ -102,6 +108,9 @@ final class KvCall extends UnaryCall
 
     @Override
     protected void run() throws RefusedException {
+        array = reader().takeArray();
+        offset = reader().offset();
+        length = reader().length();
         if (kind == Kind.PUT) {
             summary = FastPathWrite.put(array, offset, offset + length);
         } else if (kind == Kind.TXN) {
@@ -115,26 +124,20 @@ final class KvCall extends UnaryCall
         }
         if (isRead) {
             // A long transaction has arrived as if it were a write.
-            endTurn(/* isMeasured= */ false);
+            permit().giveUpTurn();
         }
         asks(isRead ? message() : this);
         admission.proceed(this);
     }
 
     @Override
-    protected boolean mayArrive(int bytes) {
-        // A second request only gets an error.
-        return kind == Kind.RANGE || length >= 0 || admission.mayArrive(this, bytes);
+    public boolean takeEarlyTurnOrWait(int bytes) {
+        return kind == Kind.RANGE || admission.waits().earlyTurn(this, bytes);
     }
 
     @Override
-    protected void resume() {
+    public void resume() {
         admission.resume(this);
-    }
-
-    @Override
-    protected boolean outlastsCall() {
-        return isProposed;
     }
 
     @Override
@@ -256,12 +259,11 @@ final class KvCall extends UnaryCall
 
     @Override
     public boolean mayReturn(long bytes) {
-        return admission.mayReturn(this, bytes);
+        return admission.waits().mayReturn(this, bytes);
     }
 
     /** Completes the entry. */
     void finishEntry(long id) {
-        isProposed = true;
         requestId = id;
         entryLength = EntryWriter.length(offset + length, id, caller);
         array = EntryWriter.finish(array, offset + length, id, caller);
@@ -291,17 +293,18 @@ final class KvCall extends UnaryCall
 
     @Override
     public void applied(ApplyResult result) {
-        proposalEnded();
+        permit().endProposal();
         admission.proposer().release(array, null);
         Proposer.respond(this, result);
         message = null;
-        forgetRequest();
+        // A call that has waited long is in the old generation, and would drag its request there.
+        array = NO_REQUEST;
     }
 
     /** Keeps the request, because the queue of proposals may still have this call. */
     @Override
     public void failed(RefusedException reason) {
-        proposalEnded();
+        permit().endProposal();
         admission.proposer().release(array, reason);
         refuse(reason);
     }

@@ -113,7 +113,7 @@ final class KvService {
             long bytes = memory.isBounded() ? ResponseSizes.readBytes(request, view, call) : 0;
             if (bytes > memory.limitBytes() / WHOLE_TXN_BUDGET_PARTS) {
                 readLongTxn(request, caller, call, view, retry);
-            } else if (call.reserve(bytes, retry)) {
+            } else if (call.permit().reserveOrWait(bytes, retry)) {
                 ApplyResult.Done done = executor.read(request, view, call);
                 auth.checkUnchanged(caller);
                 recordRead(request, call, startNanos, done.body().size());
@@ -132,7 +132,7 @@ final class KvService {
                         PacedRange.pieceBytes(context.limits().requestBytesMax()),
                         memory.limitBytes() / WHOLE_TXN_BUDGET_PARTS);
         long outlineBytes = ResponseSizes.readBytes(outline, view, call);
-        if (!call.reserve(outlineBytes + pieceBytes, retry)) {
+        if (!call.permit().reserveOrWait(outlineBytes + pieceBytes, retry)) {
             return;
         }
         TxnResponse outlined = executor.response(outline, view, call);
@@ -146,8 +146,8 @@ final class KvService {
         } else {
             // The client decides how long this is held, so it must not be the worst case.
             long heldBytes = outlineBytes + Math.min(pieceBytes, body.pieceBytes());
-            call.keepOnly(heldBytes);
-            call.countUnread(Math.clamp(heldBytes, 0, Integer.MAX_VALUE));
+            call.permit().shrinkResponseTo(heldBytes);
+            call.permit().countUnread(Math.clamp(heldBytes, 0, Integer.MAX_VALUE));
             recordRead(request, call, startNanos, body.size());
             context.threads().background().execute(() -> call.respond(revision, body));
         }
@@ -218,10 +218,10 @@ final class KvService {
 
         private void after(CompletionStage<Void> stage, Runnable response) {
             if (physical) {
-                call.pin();
+                call.permit().pin();
                 stage.whenCompleteAsync(
                         (_, failure) -> {
-                            call.unpin();
+                            call.permit().unpin();
                             if (failure != null
                                     && failure.getCause()
                                             instanceof DatabaseException.Corrupted damage) {

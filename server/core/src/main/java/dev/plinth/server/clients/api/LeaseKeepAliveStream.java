@@ -11,7 +11,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.Client;
-import dev.plinth.server.clients.call.Receiver;
+import dev.plinth.server.clients.call.RequestReader;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.encoding.ErrorMapping;
@@ -110,7 +110,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
                         id, caller.authRevision() == auth.revision() ? caller : Caller.NOBODY);
     }
 
-    private final class Stream extends Receiver {
+    private final class Stream extends RequestReader {
 
         private Runnable leave = () -> {};
         private boolean busy;
@@ -154,7 +154,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
                 }
             }
             leaseId = request.getID();
-            if (scheduler.admitShortOrWait(this, Costs.SHORT_CALL, /* isExempt= */ true)) {
+            if (scheduler.admitShortOrWait(permit, Costs.SHORT_CALL, /* isExempt= */ true)) {
                 resume();
             }
         }
@@ -164,7 +164,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
             long id = leaseId;
             long revision = store.currentRevision();
             callers.identify(
-                    this,
+                    permit,
                     caller -> {
                         user = caller.user();
                         auth.checkUser(caller);
@@ -179,7 +179,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
 
         private void checkOnPool(long id, long revision, Caller caller) {
             try {
-                runOn(reads, () -> checkAndRenew(id, revision, caller));
+                permit.runOn(reads, () -> checkAndRenew(id, revision, caller));
             } catch (RejectedExecutionException _) {
                 close(EtcdError.STOPPED.status());
             }
@@ -286,8 +286,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
         }
 
         @Override
-        public synchronized void ended() {
-            super.ended();
+        public synchronized void closed() {
             closed = true;
             leave.run();
             CompletionStage<Long> latest = renewal;

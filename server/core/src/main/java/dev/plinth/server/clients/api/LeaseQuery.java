@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.api;
 
-import dev.plinth.server.clients.call.TurnTaker;
+import dev.plinth.server.clients.call.Permit;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.fair.CallScheduler;
 import dev.plinth.server.fair.Flow;
@@ -31,9 +31,9 @@ final class LeaseQuery {
 
     /** Not for the raft or apply loop; see {@link CallScheduler#flowOf}. */
     static LeaseQuery of(UnaryCall call, CallScheduler scheduler, Executor reads) {
-        LeaseQuery question = new LeaseQuery(call, scheduler, reads);
-        call.whenEnded(question::ended);
-        return question;
+        LeaseQuery query = new LeaseQuery(call, scheduler, reads);
+        call.permit().whenClosed(query::ended);
+        return query;
     }
 
     private LeaseQuery(UnaryCall unary, CallScheduler scheduler, Executor reads) {
@@ -50,7 +50,7 @@ final class LeaseQuery {
         if (hasEnded) {
             return;
         }
-        if (flow == null || scheduler.takeTurnOrWait(own, flow, Resource.READS, cost)) {
+        if (flow == null || scheduler.takeTurnOrWait(own.permit, flow, Resource.READS, cost)) {
             own.resumeAfterWait();
         }
     }
@@ -59,8 +59,8 @@ final class LeaseQuery {
      * Gets the memory for the response. Returns false if the call was refused, or if it waits for
      * memory or for its client. Then {@code retry} runs later.
      */
-    boolean reserve(long bytes, Runnable retry) {
-        return !(unary.isClientBehind() && unary.putOff(retry)) && unary.reserve(bytes, retry);
+    boolean reserveOrWait(long bytes, Runnable retry) {
+        return unary.permit().passUnreadOrWait(retry) && unary.permit().reserveOrWait(bytes, retry);
     }
 
     /** Cancels a request to the leader when the call ends, so that no queue keeps the call. */
@@ -75,7 +75,7 @@ final class LeaseQuery {
         hasEnded = true;
         Turn latest = turn;
         if (latest != null) {
-            latest.ended();
+            latest.permit.close();
         }
         CompletionStage<?> request = forwarded;
         if (request != null) {
@@ -83,17 +83,14 @@ final class LeaseQuery {
         }
     }
 
-    private final class Turn extends TurnTaker {
+    /** A step has a permit of its own, because the next one may begin before its turn has ended. */
+    private final class Turn implements Permit.Holder {
+        private final Permit permit;
         private final Step step;
 
         Turn(Step step) {
-            super(unary.call());
+            this.permit = unary.permit().forStep(this);
             this.step = step;
-        }
-
-        @Override
-        public void message(byte[] array, int offset, int length) {
-            throw new IllegalStateException("only the call itself gets messages");
         }
 
         @Override
@@ -102,11 +99,11 @@ final class LeaseQuery {
         }
 
         @Override
-        protected void resumeAfterWait() {
+        public void resumeAfterWait() {
             try {
-                unary.runOn(reads, this::run);
+                unary.permit().runOn(reads, this::run);
             } catch (RejectedExecutionException stopped) {
-                endTurn(/* isMeasured= */ false);
+                permit.giveUpTurn();
                 unary.failWith(stopped);
             }
         }
@@ -120,7 +117,7 @@ final class LeaseQuery {
                 unary.failWith(fault);
             } finally {
                 // A step that only began to wait says nothing about the machine's speed.
-                endTurn(/* isMeasured= */ !unary.isAwaited());
+                permit.endTurn(/* isMeasured= */ !unary.isAwaited());
             }
         }
     }

@@ -14,7 +14,9 @@ import dev.plinth.mvcc.lease.LeaseTimeToLive;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.Lessor.KeysSize;
 import dev.plinth.server.clients.budget.StoreMemory;
+import dev.plinth.server.clients.call.CallBarrier;
 import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.Permit;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.CallScheduler;
@@ -109,19 +111,19 @@ final class LeaseService {
     }
 
     void timeToLive(LeaseTimeToLiveRequest request, UnaryCall call) {
-        if (call.isClientBehind()
-                && call.putOff(() -> call.runOn(reads, () -> timeToLive(request, call)))) {
+        Permit permit = call.permit();
+        if (!permit.passUnreadOrWait(() -> permit.runOn(reads, () -> timeToLive(request, call)))) {
             return;
         }
         long id = request.getID();
-        LeaseQuery question = LeaseQuery.of(call, scheduler, reads);
+        LeaseQuery query = LeaseQuery.of(call, scheduler, reads);
         Callers.Action answer =
                 caller -> {
                     auth.checkUser(caller);
                     if (request.getKeys()) {
-                        askForKeys(id, caller, question);
+                        askForKeys(id, caller, query);
                     } else {
-                        findTime(id, caller, question);
+                        findTime(id, caller, query);
                     }
                 };
         EarlyCommits.awaitTimeToLive(
@@ -132,45 +134,47 @@ final class LeaseService {
                 CallBarrier.pinning(call, () -> callers.identify(call, answer)));
     }
 
-    private void findTime(long id, Caller caller, LeaseQuery question) throws RefusedException {
+    private void findTime(long id, Caller caller, LeaseQuery query) throws RefusedException {
         if (member.leaderId() == member.memberId()) {
             LeaseTimeToLive found = lessor.timeToLive(id, false, clock.monotonicNanos());
             auth.checkUnchanged(caller);
-            respond(id, found, question.unary);
+            respond(id, found, query.unary);
         } else {
-            forward(id, false, question, found -> respond(id, found, question.unary));
+            forward(id, false, query, found -> respond(id, found, query.unary));
         }
     }
 
-    private void askForKeys(long id, Caller caller, LeaseQuery question) {
+    private void askForKeys(long id, Caller caller, LeaseQuery query) {
         KeysSize size = lessor.keysSize(id);
-        question.inTurn(cost(size.count(), size.bytes()), () -> findKeys(id, caller, question));
+        query.inTurn(cost(size.count(), size.bytes()), () -> findKeys(id, caller, query));
     }
 
-    private void findKeys(long id, Caller caller, LeaseQuery question) throws RefusedException {
+    private void findKeys(long id, Caller caller, LeaseQuery query) throws RefusedException {
         boolean isLeader = member.leaderId() == member.memberId();
         long bytes = listedBytes(lessor.keysSize(id), isLeader ? 1 : FORWARDED_COPIES);
-        if (!question.reserve(bytes, () -> askForKeys(id, caller, question))) {
+        if (!query.reserveOrWait(bytes, () -> askForKeys(id, caller, query))) {
             return;
         }
         rights.checkLeaseRead(id, caller);
         if (isLeader) {
             LeaseTimeToLive found = lessor.timeToLive(id, true, clock.monotonicNanos());
             auth.checkUnchanged(caller);
-            respondWithKeys(id, found, sizeOf(found), caller, question);
+            respondWithKeys(id, found, sizeOf(found), caller, query);
         } else {
-            forward(id, true, question, found -> keysArrived(id, found, caller, question));
+            forward(id, true, query, found -> keysArrived(id, found, caller, query));
         }
     }
 
     private void keysArrived(
-            long id, @Nullable LeaseTimeToLive found, Caller caller, LeaseQuery question) {
+            long id, @Nullable LeaseTimeToLive found, Caller caller, LeaseQuery query) {
         KeysSize size = sizeOf(found);
         // Now, because the keys must not wait for a turn without being counted.
-        if (question.unary.reserve(listedBytes(size, 2), () -> askForKeys(id, caller, question))) {
-            question.inTurn(
+        if (query.unary
+                .permit()
+                .reserveOrWait(listedBytes(size, 2), () -> askForKeys(id, caller, query))) {
+            query.inTurn(
                     cost(size.count(), size.bytes()),
-                    () -> respondWithKeys(id, found, size, caller, question));
+                    () -> respondWithKeys(id, found, size, caller, query));
         }
     }
 
@@ -180,9 +184,11 @@ final class LeaseService {
             @Nullable LeaseTimeToLive found,
             KeysSize size,
             Caller caller,
-            LeaseQuery question) {
-        if (question.unary.reserve(listedBytes(size, 1), () -> askForKeys(id, caller, question))) {
-            respond(id, found, question.unary);
+            LeaseQuery query) {
+        if (query.unary
+                .permit()
+                .reserveOrWait(listedBytes(size, 1), () -> askForKeys(id, caller, query))) {
+            respond(id, found, query.unary);
         }
     }
 
@@ -202,17 +208,17 @@ final class LeaseService {
     private void forward(
             long id,
             boolean withKeys,
-            LeaseQuery question,
+            LeaseQuery query,
             Consumer<@Nullable LeaseTimeToLive> answered) {
         CompletionStage<LeaseTimeToLive> request = leaderLeases.timeToLive(id, withKeys);
-        question.awaits(request);
+        query.awaits(request);
         var _ =
                 request.whenComplete((found, failure) -> {
                     if (failure instanceof RefusedException reason
                             && reason.error() != EtcdError.LEASE_NOT_FOUND) {
-                        question.unary.refuse(reason);
+                        query.unary.refuse(reason);
                     } else if (failure instanceof CancellationException) {
-                        question.unary.fail(Status.CANCELLED);
+                        query.unary.fail(Status.CANCELLED);
                     } else {
                         answered.accept(found);
                     }
@@ -240,24 +246,24 @@ final class LeaseService {
     }
 
     void leases(LeaseLeasesRequest request, UnaryCall call) {
-        LeaseQuery question = LeaseQuery.of(call, scheduler, reads);
+        LeaseQuery query = LeaseQuery.of(call, scheduler, reads);
         callers.identify(
                 call,
                 caller -> {
                     auth.checkUser(caller);
-                    askForLeases(caller, question);
+                    askForLeases(caller, query);
                 });
     }
 
-    private void askForLeases(Caller caller, LeaseQuery question) {
+    private void askForLeases(Caller caller, LeaseQuery query) {
         // The check of the rights may visit all attached keys.
         long cost = Costs.UNKNOWN + cost(lessor.leaseCount(), 0);
-        question.inTurn(cost, () -> respondLeases(caller, question));
+        query.inTurn(cost, () -> respondLeases(caller, query));
     }
 
-    private void respondLeases(Caller caller, LeaseQuery question) throws RefusedException {
+    private void respondLeases(Caller caller, LeaseQuery query) throws RefusedException {
         long bytes = (long) lessor.leaseCount() * LISTED_LEASE_BYTES;
-        if (!question.reserve(bytes, () -> askForLeases(caller, question))) {
+        if (!query.reserveOrWait(bytes, () -> askForLeases(caller, query))) {
             return;
         }
         LeaseLeasesResponse.Builder response = LeaseLeasesResponse.newBuilder();
@@ -265,6 +271,6 @@ final class LeaseService {
             rights.checkLeaseRead(id, caller);
             response.addLeases(LeaseStatus.newBuilder().setID(id));
         }
-        send(ResponseBody.of(response.build()), question.unary);
+        send(ResponseBody.of(response.build()), query.unary);
     }
 }

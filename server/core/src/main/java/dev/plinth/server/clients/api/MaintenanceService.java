@@ -152,9 +152,12 @@ final class MaintenanceService {
                     if (caughtUp.isDone()) {
                         respondStatus(call);
                     } else {
-                        Runnable respond = () -> call.runOn(reads, () -> respondStatus(call));
-                        call.pin();
-                        var _ = caughtUp.thenRun(respond).whenComplete((_, _) -> call.unpin());
+                        Runnable respond =
+                                () -> call.permit().runOn(reads, () -> respondStatus(call));
+                        call.permit().pin();
+                        var _ =
+                                caughtUp.thenRun(respond)
+                                        .whenComplete((_, _) -> call.permit().unpin());
                     }
                 });
     }
@@ -294,8 +297,10 @@ final class MaintenanceService {
 
     private void transfer(long target, UnaryCall call) {
         CompletableFuture<Void> done = cluster.transferLeadership(target).toCompletableFuture();
-        call.whenEnded(() ->
-                done.completeExceptionally(RefusedException.unmapped(TRANSFER_TOOK_TOO_LONG)));
+        call.permit()
+                .whenClosed(() ->
+                        done.completeExceptionally(
+                                RefusedException.unmapped(TRANSFER_TOOK_TOO_LONG)));
         var _ =
                 done.whenComplete((_, failure) -> {
                     if (failure == null) {

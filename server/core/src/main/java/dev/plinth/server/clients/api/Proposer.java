@@ -89,7 +89,7 @@ final class Proposer {
         charge(entry, entry.length);
         UnaryCall call = outcome.call();
         if (call != null) {
-            call.proposalBegins(call.requestBytes());
+            call.permit().beginProposal(call.reader().length(), /* takesTurn= */ false);
         }
         member.propose(new Pending(id, entry, outcome));
     }
@@ -218,7 +218,7 @@ final class Proposer {
         private void end(@Nullable RefusedException failure) {
             UnaryCall call = outcome.call();
             if (call != null) {
-                call.proposalEnded();
+                call.permit().endProposal();
             }
             release(entry(), failure);
         }

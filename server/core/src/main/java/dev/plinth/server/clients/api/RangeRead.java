@@ -84,7 +84,7 @@ final class RangeRead {
             if (keys <= ResponseSizes.AT_ONCE_KEYS
                     || !(RangeQueries.isInKeyOrder(query) || isFiltered())) {
                 long foundBytes = ResponseSizes.found(query, keys, 0);
-                if (!call.reserve(foundBytes, retry)) {
+                if (!call.permit().reserveOrWait(foundBytes, retry)) {
                     return true;
                 }
                 RangeResult result = view.rangeWithin(query, ResponseSizes.copiedMax(keys, 0));
@@ -93,7 +93,7 @@ final class RangeRead {
                 }
                 // The keys are far longer than usual, so they must be measured.
             }
-            if (!call.reserve(PacedRange.pieceBytes(0), retry)) {
+            if (!call.permit().reserveOrWait(PacedRange.pieceBytes(0), retry)) {
                 return true;
             }
             current = view.revision();
@@ -154,7 +154,7 @@ final class RangeRead {
         long keys = Math.min(size.pairs(), query.heldKeysMax());
         long copiedBytes = size.copiedBytes(keys);
         long foundBytes = ResponseSizes.found(query, keys, copiedBytes);
-        if (!call.reserve(foundBytes, retry)) {
+        if (!call.permit().reserveOrWait(foundBytes, retry)) {
             return true;
         }
         try (ReadView view = store.read()) {
@@ -176,7 +176,7 @@ final class RangeRead {
                 return pace(result, foundBytes, keyBytes);
             }
         }
-        if (call.reserve(foundBytes + body.size(), retry)) {
+        if (call.permit().reserveOrWait(foundBytes + body.size(), retry)) {
             record(result.size(), body.size());
             call.respond(result.revision(), body);
         }
@@ -197,7 +197,7 @@ final class RangeRead {
     private boolean pace(RangeResult result, long foundBytes, long keyBytes) {
         RangeSize size = RangeSize.of(query, result);
         long pieceBytes = PacedRange.pieceBytes(size.largestPairBytes());
-        if (!call.reserve(Math.max(foundBytes, pieceBytes) + keyBytes, retry)) {
+        if (!call.permit().reserveOrWait(Math.max(foundBytes, pieceBytes) + keyBytes, retry)) {
             return true;
         }
         List<byte[]> keys = new ArrayList<>(keyBytes > 0 ? result.size() : 0);
@@ -222,12 +222,13 @@ final class RangeRead {
     private boolean sendPaced(
             HeldRevision held, long current, PacedRange.Found found, long keyBytes) {
         long bytes = PacedRange.pieceBytes(found.size().largestPairBytes()) + keyBytes;
-        if (call.refusesSize(current, found.bytes()) || !call.reserve(bytes, retry)) {
+        if (call.refusesSize(current, found.bytes())
+                || !call.permit().reserveOrWait(bytes, retry)) {
             return false;
         }
-        call.keepOnly(bytes);
+        call.permit().shrinkResponseTo(bytes);
         // These bytes also count as part of the client's unread responses.
-        call.countUnread(Math.toIntExact(bytes));
+        call.permit().countUnread(Math.toIntExact(bytes));
         PacedRange paced = new PacedRange(context, request, held, found, call);
         record(Math.toIntExact(found.size().pairs()), paced.size());
         context.threads().background().execute(() -> call.respond(current, paced));

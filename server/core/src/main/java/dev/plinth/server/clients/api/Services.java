@@ -11,8 +11,8 @@ import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
-import dev.plinth.server.clients.call.ChargedCall;
 import dev.plinth.server.clients.call.Measurements;
+import dev.plinth.server.clients.call.OpenCallCharge;
 import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.SimpleHandler;
 import dev.plinth.server.clients.call.UnaryCall;
@@ -174,7 +174,8 @@ public final class Services {
         }
         if (quota.isBounded()) {
             all.replaceAll(method ->
-                    ChargedCall.around(method, quota, RequestKeys.exemptOf(method.descriptor())));
+                    OpenCallCharge.around(
+                            method, quota, RequestKeys.exemptOf(method.descriptor())));
         }
         return all;
     }
@@ -286,7 +287,7 @@ public final class Services {
     }
 
     private void keys(MethodDescriptor<?, ?> method, KvCall.Kind kind) {
-        add(method, call -> new KvCall(call, shared, admission, kind));
+        add(method, call -> new KvCall(call, shared, admission, kind).reader());
     }
 
     private <Q extends Message> void unary(

@@ -81,7 +81,7 @@ final class ServingState {
                                 response(isKnown ? status : ServingStatus.SERVICE_UNKNOWN)));
         if (isKnown) {
             watches.add(call.call());
-            call.whenEnded(() -> forget(call.call()));
+            call.permit().whenClosed(() -> forget(call.call()));
         }
     }
 

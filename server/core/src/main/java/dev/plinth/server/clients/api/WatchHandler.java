@@ -18,7 +18,7 @@ import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.Client;
-import dev.plinth.server.clients.call.Receiver;
+import dev.plinth.server.clients.call.RequestReader;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.encoding.RequestDecoder;
@@ -126,7 +126,8 @@ final class WatchHandler implements Call.Handler {
      * A stream: receives the client's requests and the hub's events. The hub's methods return
      * whether the outbox has taken what they bring. If not, the hub offers events again later.
      */
-    private final class Stream extends Receiver implements WatchSink, CallObservers.WatcherSource {
+    private final class Stream extends RequestReader
+            implements WatchSink, CallObservers.WatcherSource {
 
         private final Origin origin;
 
@@ -209,7 +210,7 @@ final class WatchHandler implements Call.Handler {
             // A watcher that begins in the past has history to read.
             boolean isBehind = request.getCreateRequest().getStartRevision() > 0;
             long cost = length + (isBehind ? HISTORY_COST : Costs.CALL);
-            if (context.scheduler().admitShortOrWait(this, cost, /* isExempt= */ false)) {
+            if (context.scheduler().admitShortOrWait(permit, cost, /* isExempt= */ false)) {
                 resume();
             }
         }
@@ -230,7 +231,7 @@ final class WatchHandler implements Call.Handler {
                 isCounted = true;
                 int bytes = next.getSerializedSize();
                 if (!context.scheduler()
-                        .passLimitsOrWait(this, next::getCreateRequest, bytes, Long.MAX_VALUE)) {
+                        .passLimitsOrWait(permit, next::getCreateRequest, bytes, Long.MAX_VALUE)) {
                     return;
                 }
             }
@@ -248,7 +249,7 @@ final class WatchHandler implements Call.Handler {
                 return;
             }
             try {
-                runOn(context.threads().deliveries(), () -> runOrAbort(step));
+                permit.runOn(context.threads().deliveries(), () -> runOrAbort(step));
             } catch (RejectedExecutionException _) {
                 runOrAbort(step); // The store has stopped, and commits no more.
             }
@@ -276,7 +277,7 @@ final class WatchHandler implements Call.Handler {
         }
 
         private void sendAndReadOn() {
-            dropRequest();
+            permit.releaseUncovered();
             outbox.wake();
             outbox.readNextRequest();
         }
@@ -295,7 +296,7 @@ final class WatchHandler implements Call.Handler {
             }
             ByteString key = request.getKey().isEmpty() ? KeyBytes.ZERO : request.getKey();
             callers.identify(
-                    this,
+                    permit,
                     caller -> {
                         context.state().auth().checkRead(caller, key, request.getRangeEnd());
                         add(request, key, caller.user());
@@ -488,8 +489,7 @@ final class WatchHandler implements Call.Handler {
         }
 
         @Override
-        public void ended() {
-            super.ended();
+        public void closed() {
             withHub(this::leave);
             outbox.ended();
         }

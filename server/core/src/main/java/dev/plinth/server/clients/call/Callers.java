@@ -62,10 +62,10 @@ public final class Callers {
     public void identify(UnaryCall call, Action action) {
         if (awaitsToken(call.call())) {
             // Anybody can make up such a token, and must not keep others waiting with it.
-            call.endTurn(/* isMeasured= */ false);
+            call.permit().giveUpTurn();
         }
         identify(
-                call,
+                call.permit(),
                 caller -> {
                     call.madeBy(caller.user());
                     action.run(caller);
@@ -112,10 +112,10 @@ public final class Callers {
     }
 
     /** Runs the action, immediately or on another thread, or reports the error. */
-    public void identify(TurnTaker call, Action action, Refusal refusal) {
+    public void identify(Permit permit, Action action, Refusal refusal) {
         Caller caller;
         try {
-            caller = known(call.call());
+            caller = known(permit.call());
         } catch (RefusedException refused) {
             refusal.refuse(refused);
             return;
@@ -124,9 +124,9 @@ public final class Callers {
             run(action, caller, refusal);
             return;
         }
-        String token = Objects.requireNonNull(token(call.call().headers()));
+        String token = Objects.requireNonNull(token(permit.call().headers()));
         TokenWait wait = new TokenWait(new Waiter(token, action, refusal));
-        call.endsTokenWaitWith(() -> wait.refuse(EtcdError.REQUEST_CANCELED));
+        permit.cancelTokenWaitWith(() -> wait.refuse(EtcdError.REQUEST_CANCELED));
         member.awaitApplied(auth.tokens().index(token), waitNanos, wait);
     }
 
@@ -170,9 +170,9 @@ public final class Callers {
     }
 
     /** Waits for the user. For threads that may block. */
-    Caller await(TurnTaker call) throws RefusedException, InterruptedException {
+    Caller await(Permit permit) throws RefusedException, InterruptedException {
         CompletableFuture<Caller> found = new CompletableFuture<>();
-        identify(call, found::complete, found::completeExceptionally);
+        identify(permit, found::complete, found::completeExceptionally);
         try {
             return found.get();
         } catch (ExecutionException e) {

@@ -116,7 +116,7 @@ public enum Obstacle {
             case LEASES -> memory.areLeasesFull();
             case SETTINGS -> policy.areSettingsFull();
             case TOKENS -> policy.areTokensFull();
-            case CALLS -> policy.calls().isFull(ChargedCall.USUAL_BYTES);
+            case CALLS -> policy.calls().isFull(OpenCallCharge.USUAL_BYTES);
         };
     }
 

@@ -56,7 +56,7 @@ public record ServerStreamHandler<Q>(
             guard.check(allowedOnLearner, call.headers());
             call.sendHeaders();
             method.prepare(request);
-            method.run(request, callers.await(received), sender);
+            method.run(request, callers.await(received.permit()), sender);
             return Status.OK;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -4,6 +4,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.rpc.Call;
+import io.grpc.Status;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
@@ -27,15 +28,24 @@ public record SimpleHandler<Q>(
 
     @Override
     public Call.Listener start(Call begun) {
-        return new SingleRequest(begun, memory, executor) {
-            @Override
-            protected void start() {
-                try {
-                    method.start(take(decoder), this);
-                } catch (RuntimeException | Error fault) {
-                    fail(CallGuard.status(call, fault, log));
-                }
-            }
-        };
+        return new SingleRequest(
+                begun,
+                memory,
+                executor,
+                new SingleRequest.Method() {
+                    @Override
+                    public void start(SingleRequest request) {
+                        try {
+                            method.start(request.take(decoder), request);
+                        } catch (RuntimeException | Error fault) {
+                            fail(CallGuard.status(begun, fault, log));
+                        }
+                    }
+
+                    @Override
+                    public void fail(Status status) {
+                        begun.close(status);
+                    }
+                });
     }
 }

@@ -1,19 +1,57 @@
 package dev.plinth.server.clients.call;
 
+import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.encoding.Backpressure;
+import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.encoding.RequestDecoder;
-import dev.plinth.server.clients.encoding.ResponsePacer;
 import dev.plinth.server.rpc.Call;
-import dev.plinth.walio.io.Check;
+import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.atomic.AtomicReferenceFieldUpdater;
 import org.jspecify.annotations.Nullable;
 
 /** Receives the only request of a call, and then starts its method. */
-public abstract class SingleRequest extends Receiver implements ResponsePacer {
+public final class SingleRequest extends RequestReader {
+    /** What serves the request. Its methods are called like those of {@link RequestReader}. */
+    public interface Method {
+        /** Runs the method, and ends the call if that throws. */
+        void start(SingleRequest request);
+
+        /** Ends the call with an error. */
+        void fail(Status status);
+
+        /** See {@link Call.Listener#arrayFor}. */
+        default byte[] arrayFor(int length) {
+            return new byte[length];
+        }
+
+        default int offsetFor(int length) {
+            return 0;
+        }
+
+        default boolean waitsForMemory() {
+            return false;
+        }
+
+        default boolean takeEarlyTurnOrWait(int length) {
+            return true;
+        }
+
+        /** Whether a method with an executor may start now. It is asked again after a wait. */
+        default boolean admitOrWait() {
+            return true;
+        }
+
+        /** A method without an executor begins its waits itself, and goes on here. */
+        default void resume() {}
+
+        default void waited() {}
+
+        default void closed() {}
+    }
+
     /**
      * The limit of streams no longer counts cancelled calls. So while the threads are busy, a
      * client could fill the heap by starting and cancelling them. If those of a connection take
@@ -26,29 +64,16 @@ public abstract class SingleRequest extends Receiver implements ResponsePacer {
 
     private static final byte[] NO_REQUEST = new byte[0];
 
-    private static final AtomicReferenceFieldUpdater<SingleRequest, Runnable> ON_END =
-            AtomicReferenceFieldUpdater.newUpdater(SingleRequest.class, Runnable.class, "onEnd");
-
-    /** What stands in the place of a task for the end. */
-    private enum Mark implements Runnable {
-        NO_TASK,
-        ENDED;
-
-        @Override
-        public void run() {}
-    }
+    private final @Nullable Executor executor;
+    private final Method method;
 
     // The request. Its length is -1 until it has arrived.
-    protected byte[] array = NO_REQUEST;
-    protected int offset;
-    protected int length = -1;
-
-    private final @Nullable Executor executor;
+    private byte[] array = NO_REQUEST;
+    private int offset;
+    private int length = -1;
 
     /** Whether the call waits for its executor. Guarded by this object's lock. */
     private boolean isQueued;
-
-    private volatile Runnable onEnd = Mark.NO_TASK;
 
     /** Only a call that waits for its receiver has one. */
     private volatile @Nullable Backpressure room;
@@ -56,18 +81,56 @@ public abstract class SingleRequest extends Receiver implements ResponsePacer {
     /**
      * @param executor runs the method; null for the call's event loop
      */
-    protected SingleRequest(Call call, MemoryBudget memory, @Nullable Executor executor) {
+    SingleRequest(Call call, MemoryBudget memory, @Nullable Executor executor, Method method) {
         super(call, memory);
         this.executor = executor;
+        this.method = method;
         // Two, to notice a client that violates the protocol by sending a second one.
         call.request(2);
     }
 
-    /** Runs the method, and ends the call if that throws. */
-    protected abstract void start();
+    public Method method() {
+        return method;
+    }
 
     @Override
-    protected final void received(byte[] bytes, int start, int count) {
+    public byte[] arrayFor(int bytes) {
+        return method.arrayFor(bytes);
+    }
+
+    @Override
+    public int offsetFor(int bytes) {
+        return method.offsetFor(bytes);
+    }
+
+    @Override
+    boolean waitsForMemory() {
+        return method.waitsForMemory();
+    }
+
+    @Override
+    protected boolean takeEarlyTurnOrWait(int bytes) {
+        // A second request only gets an error.
+        return length >= 0 || method.takeEarlyTurnOrWait(bytes);
+    }
+
+    @Override
+    void waited() {
+        method.waited();
+    }
+
+    @Override
+    public void fail(Status status) {
+        method.fail(status);
+    }
+
+    @Override
+    public void refuse(RefusedException reason) {
+        fail(ErrorMapping.status(reason));
+    }
+
+    @Override
+    protected void received(byte[] bytes, int start, int count) {
         if (length >= 0) {
             fail(Status.INTERNAL.withDescription("Too many requests"));
             return;
@@ -77,52 +140,55 @@ public abstract class SingleRequest extends Receiver implements ResponsePacer {
         length = count;
     }
 
-    public final int requestBytes() {
+    /** Hands over the array with the request. This object no longer keeps it. */
+    public byte[] takeArray() {
+        byte[] bytes = array;
+        array = NO_REQUEST;
+        return bytes;
+    }
+
+    public int offset() {
+        return offset;
+    }
+
+    public int length() {
         return length;
     }
 
     /** Decodes the request. The call no longer keeps its bytes. */
-    protected final <Q> Q take(RequestDecoder<Q> decoder) {
-        byte[] bytes = array;
-        array = NO_REQUEST;
-        return decoder.decode(bytes, offset, length);
-    }
-
-    /**
-     * Call this when nothing reads the request any more. A call that has waited long is in the old
-     * generation, and would drag its request there even after its end.
-     */
-    protected final void forgetRequest() {
-        array = NO_REQUEST;
+    <Q> Q take(RequestDecoder<Q> decoder) {
+        return decoder.decode(takeArray(), offset, length);
     }
 
     @Override
-    public final void halfClosed() {
-        requestEnded();
+    public void halfClosed() {
+        ArrivingRequest arriving = permit.arriving();
+        if (arriving != null) {
+            arriving.arrived();
+        }
         if (length < 0) {
             fail(Status.INTERNAL.withDescription("Half-closed without a request"));
+        } else if (executor == null) {
+            method.start(this);
         } else {
-            begin();
+            admit(executor);
         }
-    }
-
-    /** Returns false if a method with an executor has been refused, or must wait for its turn. */
-    protected boolean mayStart() {
-        return true;
     }
 
     @Override
     protected void resume() {
-        begin();
+        if (executor == null) {
+            method.resume();
+        } else {
+            admit(executor);
+        }
     }
 
-    private void begin() {
-        if (executor == null) {
-            start();
-        } else if (Client.of(call).abandonedBytes().get() > ABANDONED_BYTES_MAX) {
+    private void admit(Executor threads) {
+        if (Client.of(call).abandonedBytes().get() > ABANDONED_BYTES_MAX) {
             fail(Status.RESOURCE_EXHAUSTED.withDescription("etcdserver: too many requests"));
-        } else if (mayStart()) {
-            startOn(executor);
+        } else if (method.admitOrWait()) {
+            startOn(threads);
         }
     }
 
@@ -131,11 +197,11 @@ public abstract class SingleRequest extends Receiver implements ResponsePacer {
             isQueued = true;
         }
         try {
-            runOn(
+            permit.runOn(
                     threads,
                     () -> {
                         if (leaveQueue()) {
-                            start();
+                            method.start(this);
                         } else {
                             countAbandoned(-1);
                         }
@@ -159,45 +225,35 @@ public abstract class SingleRequest extends Receiver implements ResponsePacer {
                 .addAndGet((long) calls * (CALL_BYTES + call.headers().bytes()));
     }
 
-    /** Waits until the receiver has accepted most of what was sent. For the thread that sends. */
-    @Override
-    public final boolean awaitRoom() throws InterruptedException {
+    /**
+     * Waits until the receiver has accepted most of what was sent. For the thread that sends.
+     *
+     * @return false if the receiver has disconnected
+     */
+    public boolean awaitRoom() throws InterruptedException {
         Backpressure own = room;
         if (own == null) {
-            own = new Backpressure(call::isReady, () -> call.isCancelled() || hasEnded());
+            own = new Backpressure(call::isReady, () -> call.isCancelled() || permit.isClosed());
             room = own;
         }
         return own.awaitRoom();
     }
 
     @Override
-    public final void ready() {
+    public void ready() {
         Backpressure own = room;
         if (own != null) {
             own.signal();
         }
     }
 
-    /** Runs a short task at the end of the call, or now if that is over. At most one per call. */
-    public final void whenEnded(Runnable task) {
-        if (!ON_END.compareAndSet(this, Mark.NO_TASK, task)) {
-            Check.that(hasEnded(), "the call has a task for its end already");
-            task.run();
-        }
-    }
-
-    protected final boolean hasEnded() {
-        return onEnd.equals(Mark.ENDED);
-    }
-
     @Override
-    public void ended() {
-        super.ended();
+    public void closed() {
         if (executor != null && leaveQueue()) {
             array = NO_REQUEST;
             countAbandoned(1);
         }
-        ON_END.getAndSet(this, Mark.ENDED).run();
         ready();
+        method.closed();
     }
 }

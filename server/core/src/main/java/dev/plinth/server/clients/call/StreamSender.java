@@ -40,7 +40,7 @@ public final class StreamSender {
     /** Completes at the end of the call, when nothing waits for the receiver. Ask only once. */
     CompletableFuture<?> end() {
         CompletableFuture<Boolean> end = new CompletableFuture<>();
-        request.whenEnded(() -> end.complete(true));
+        request.permit().whenClosed(() -> end.complete(true));
         return end;
     }
 

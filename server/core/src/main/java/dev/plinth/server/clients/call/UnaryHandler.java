@@ -29,11 +29,11 @@ public record UnaryHandler<Q>(
         return new UnaryCall(begun, shared, executor) {
             @Override
             protected void run() throws RefusedException {
-                Q request = take(decoder);
+                Q request = reader().take(decoder);
                 asks(request);
-                guard.check(allowedOnLearner, call.headers());
+                guard.check(allowedOnLearner, begun.headers());
                 method.start(request, this);
             }
-        };
+        }.reader();
     }
 }

@@ -8,8 +8,8 @@ public interface UnaryScheduler {
     UnaryScheduler OPEN = new UnaryScheduler() {};
 
     /**
-     * Whether a call that has its request may start its method. Otherwise, it is refused, or {@link
-     * Receiver#resume} follows.
+     * Whether a call that has its request may start its method. Otherwise, it is refused, or comes
+     * here again after a wait.
      */
     default boolean admitOrWait(UnaryCall call) {
         return true;

@@ -1,7 +1,9 @@
 package dev.plinth.server.clients.call;
 
 import dev.plinth.server.clients.budget.ConnectionBacklog;
+import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.memory.MemoryPlan;
+import dev.plinth.server.state.result.RefusedException;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -38,7 +40,7 @@ public final class UnreadResponses {
     private static final int WOKEN_AT_ONCE = 2;
 
     private final long bytesMax;
-    private final SequencedMap<UnaryCall, Runnable> waiting = new LinkedHashMap<>();
+    private final SequencedMap<Permit, Runnable> waiting = new LinkedHashMap<>();
 
     private final Set<Runnable> waitingStreams = new LinkedHashSet<>();
 
@@ -79,30 +81,30 @@ public final class UnreadResponses {
      *
      * @param rest continues the call; it runs on the thread that ends another call, so it must not
      *     take long
-     * @return false if the call may continue immediately
+     * @return whether the call may continue immediately
      */
-    synchronized boolean putOff(UnaryCall call, Runnable rest) {
-        if (!isFull() || call.isCancelled()) {
-            return false;
+    synchronized boolean passOrWait(Permit permit, Runnable rest) {
+        if (!isFull() || permit.call().isCancelled()) {
+            return true;
         }
-        waiting.put(call, rest);
-        return true;
+        waiting.put(permit, rest);
+        return false;
     }
 
-    synchronized void add(UnaryCall call, long responseBytes) {
+    synchronized void add(Permit permit, long responseBytes) {
         // A cancelled call may have ended already.
-        if (!call.isCancelled()) {
-            call.unreadBytes += responseBytes;
+        if (!permit.call().isCancelled()) {
+            permit.unreadBytes += responseBytes;
             bytes += responseBytes;
         }
     }
 
     /** Call this when a call has ended that was delayed or has a counted response. */
-    void ended(UnaryCall call) {
+    void remove(Permit permit) {
         synchronized (this) {
-            waiting.remove(call);
-            bytes -= call.unreadBytes;
-            call.unreadBytes = 0;
+            waiting.remove(permit);
+            bytes -= permit.unreadBytes;
+            permit.unreadBytes = 0;
         }
         wakeOthers();
     }
@@ -144,20 +146,20 @@ public final class UnreadResponses {
 
     private void wakeOthers() {
         for (int i = 0; i < WOKEN_AT_ONCE; i++) {
-            Map.Entry<UnaryCall, Runnable> next = next();
+            Map.Entry<Permit, Runnable> next = next();
             if (next == null) {
                 return;
             }
             try {
                 next.getValue().run();
-            } catch (RejectedExecutionException stopped) {
+            } catch (RejectedExecutionException _) {
                 // The call that has ended must still give its memory back.
-                next.getKey().failWith(stopped);
+                next.getKey().refuse(RefusedException.of(EtcdError.STOPPED));
             }
         }
     }
 
-    private synchronized Map.@Nullable Entry<UnaryCall, Runnable> next() {
+    private synchronized Map.@Nullable Entry<Permit, Runnable> next() {
         return isFull() ? null : waiting.pollFirstEntry();
     }
 }

@@ -1,6 +1,10 @@
 /**
  * The course of a gRPC call: the checks at its start, the identity of the caller, its response, and
  * the log of slow calls.
+ *
+ * <p>Each call has a {@code RequestReader}, which listens to the transport, and a {@code Permit},
+ * which has all that the call holds. The reader of a call with one request is a {@code
+ * SingleRequest}. If there is also one response, that starts a {@code UnaryCall}.
  */
 @NullMarked
 package dev.plinth.server.clients.call;

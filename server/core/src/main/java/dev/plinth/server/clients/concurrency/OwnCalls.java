@@ -60,7 +60,7 @@ final class OwnCalls {
         this.outer = request.call();
         this.headers = outer.headers().only(FORWARDED);
         this.client = Client.local(Client.of(outer).origin(), Client.certificateUser(outer));
-        request.whenEnded(this::ended);
+        request.permit().whenClosed(this::ended);
     }
 
     private synchronized void ended() {
@@ -178,7 +178,7 @@ final class OwnCalls {
             call.cancel();
             if (!isClosed) {
                 isClosed = true;
-                call.passPinsTo(received);
+                call.passPinsTo(received.permit());
             }
             if (unread != null) {
                 unread.release();

@@ -1,7 +1,7 @@
 package dev.plinth.server.clients.fair;
 
 import com.google.protobuf.Message;
-import dev.plinth.server.clients.call.TurnTaker;
+import dev.plinth.server.clients.call.Permit;
 import dev.plinth.server.clients.call.UnaryScheduler;
 import dev.plinth.server.fair.Flow;
 import dev.plinth.server.fair.Resource;
@@ -39,14 +39,14 @@ public interface CallScheduler extends UnaryScheduler, AutoCloseable {
     }
 
     /** Counts work that the event loop does itself. Now and again, that takes a turn. */
-    default boolean admitShortOrWait(TurnTaker call, Flow flow, long cost, boolean isExempt) {
+    default boolean admitShortOrWait(Permit permit, Flow flow, long cost, boolean isExempt) {
         return true;
     }
 
     /** The same for a request on a stream. */
-    default boolean admitShortOrWait(TurnTaker stream, long cost, boolean isExempt) {
-        Flow flow = flowOf(stream.call());
-        return flow == null || admitShortOrWait(stream, flow, cost, isExempt);
+    default boolean admitShortOrWait(Permit permit, long cost, boolean isExempt) {
+        Flow flow = flowOf(permit.call());
+        return flow == null || admitShortOrWait(permit, flow, cost, isExempt);
     }
 
     default boolean hasLimits() {
@@ -60,7 +60,7 @@ public interface CallScheduler extends UnaryScheduler, AutoCloseable {
      * @param bytesHeldMax how much memory the keyspace's delayed requests may take together
      */
     default boolean passLimitsOrWait(
-            TurnTaker call, Supplier<? extends Message> request, int bytes, long bytesHeldMax) {
+            Permit permit, Supplier<? extends Message> request, int bytes, long bytesHeldMax) {
         return true;
     }
 
@@ -71,7 +71,7 @@ public interface CallScheduler extends UnaryScheduler, AutoCloseable {
     }
 
     /** Asks for a turn on a resource. */
-    default boolean takeTurnOrWait(TurnTaker call, Flow flow, Resource resource, long cost) {
+    default boolean takeTurnOrWait(Permit permit, Flow flow, Resource resource, long cost) {
         return true;
     }
 

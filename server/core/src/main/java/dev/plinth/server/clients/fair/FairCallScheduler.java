@@ -6,7 +6,7 @@ import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.MemberState;
-import dev.plinth.server.clients.call.TurnTaker;
+import dev.plinth.server.clients.call.Permit;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
@@ -91,8 +91,8 @@ final class FairCallScheduler implements CallScheduler {
     }
 
     @Override
-    public boolean takeTurnOrWait(TurnTaker call, Flow flow, Resource resource, long cost) {
-        return counted(call.takeTurnOrWait(flow, resource, cost, /* isExempt= */ false));
+    public boolean takeTurnOrWait(Permit permit, Flow flow, Resource resource, long cost) {
+        return counted(permit.takeTurnOrWait(flow, resource, cost, /* isExempt= */ false));
     }
 
     private boolean counted(boolean passes) {
@@ -103,18 +103,19 @@ final class FairCallScheduler implements CallScheduler {
     }
 
     @Override
-    public boolean admitShortOrWait(TurnTaker call, Flow flow, long cost, boolean isExempt) {
+    public boolean admitShortOrWait(Permit permit, Flow flow, long cost, boolean isExempt) {
         long due = flow.addShortCall(cost);
-        return due == 0 || counted(new ShortCallBatch(call).startOrWait(flow, due, isExempt));
+        return due == 0 || counted(new ShortCallBatch(permit).startOrWait(flow, due, isExempt));
     }
 
     @Override
     public boolean admitOrWait(UnaryCall call) {
+        Permit permit = call.permit();
         SchedulingClass kind = SchedulingClass.of(call.call().method());
-        if (kind.isLimited && hasLimits() && !call.hasPassedLimits()) {
+        if (kind.isLimited && hasLimits() && !permit.hasPassedLimits()) {
             // These requests are short, and have no keys.
             List<BucketKey> bucketKeys = limiter.bucketKeys(find(call.call()).user(), _ -> false);
-            if (!passOrWait(call, bucketKeys, call.requestBytes(), Long.MAX_VALUE)) {
+            if (!passOrWait(permit, bucketKeys, call.reader().length(), Long.MAX_VALUE)) {
                 return false;
             }
         }
@@ -123,10 +124,10 @@ final class FairCallScheduler implements CallScheduler {
             return true;
         }
         call.asksForTurn();
-        long cost = kind.cost + call.requestBytes();
+        long cost = kind.cost + call.reader().length();
         return kind.resource == Resource.SOCKETS
-                ? admitShortOrWait(call, flow, cost, kind.isExempt)
-                : counted(call.takeTurnOrWait(flow, kind.resource, cost, kind.isExempt));
+                ? admitShortOrWait(permit, flow, cost, kind.isExempt)
+                : counted(permit.takeTurnOrWait(flow, kind.resource, cost, kind.isExempt));
     }
 
     @Override
@@ -142,8 +143,8 @@ final class FairCallScheduler implements CallScheduler {
 
     @Override
     public boolean passLimitsOrWait(
-            TurnTaker call, Supplier<? extends Message> request, int bytes, long bytesHeldMax) {
-        return passOrWait(call, bucketKeys(call.call(), request, bytes), bytes, bytesHeldMax);
+            Permit permit, Supplier<? extends Message> request, int bytes, long bytesHeldMax) {
+        return passOrWait(permit, bucketKeys(permit.call(), request, bytes), bytes, bytesHeldMax);
     }
 
     private List<BucketKey> bucketKeys(Call call, Supplier<? extends Message> request, int bytes) {
@@ -155,22 +156,20 @@ final class FairCallScheduler implements CallScheduler {
     }
 
     private boolean passOrWait(
-            TurnTaker call, List<BucketKey> bucketKeys, int bytes, long bytesHeldMax) {
+            Permit permit, List<BucketKey> bucketKeys, int bytes, long bytesHeldMax) {
         if (bucketKeys.isEmpty()) {
             return true;
         }
         long held = bytes > ArrivingRequest.SMALL_BYTES ? bytes : 0;
         boolean mayWait = held == 0 || delayedBytes.get() < bytesHeldMax;
-        long nanos = admit(bucketKeys, bytes, mayWait ? call.call().nanosLeft() : 0);
+        long nanos = admit(bucketKeys, bytes, mayWait ? permit.call().nanosLeft() : 0);
         if (nanos == RateLimiter.REFUSED) {
-            call.refuse(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
+            permit.refuse(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
             return false;
         }
-        if (call instanceof UnaryCall unary) {
-            unary.countResponseWith(sent -> limiter.sent(bucketKeys, sent));
-        }
+        permit.passedLimits(sent -> limiter.sent(bucketKeys, sent));
         if (nanos > 0) {
-            delay(call, nanos, held);
+            delay(permit, nanos, held);
         }
         return nanos == 0;
     }
@@ -183,25 +182,25 @@ final class FairCallScheduler implements CallScheduler {
         return nanos;
     }
 
-    private void delay(TurnTaker call, long nanos, long heldBytes) {
-        String user = find(call.call()).user();
-        call.endTurn(/* isMeasured= */ false);
-        call.suspend();
-        call.pin();
+    private void delay(Permit permit, long nanos, long heldBytes) {
+        String user = find(permit.call()).user();
+        permit.giveUpTurn();
+        permit.suspend();
+        permit.pin();
         delayedBytes.addAndGet(heldBytes);
         fairness.countDelay(name, user, 1);
         Runnable end =
                 () -> {
                     delayedBytes.addAndGet(-heldBytes);
                     fairness.countDelay(name, user, -1);
-                    call.resumeLater();
-                    call.unpin();
+                    permit.resumeLater();
+                    permit.unpin();
                 };
         try {
             var _ = fairness.timer.schedule(end, nanos, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException _) {
-            call.unpin();
-            call.refuse(RefusedException.of(EtcdError.STOPPED));
+            permit.unpin();
+            permit.refuse(RefusedException.of(EtcdError.STOPPED));
         }
     }
 

@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.fair;
 
-import dev.plinth.server.clients.call.TurnTaker;
+import dev.plinth.server.clients.call.Permit;
 import dev.plinth.server.fair.Flow;
 import dev.plinth.server.fair.Job;
 import dev.plinth.server.fair.Resource;
@@ -14,30 +14,30 @@ import java.util.concurrent.TimeUnit;
  * loop has been through all of its sockets, and so makes that queue visible.
  */
 final class ShortCallBatch extends Job implements Runnable {
-    private final TurnTaker call;
+    private final Permit permit;
 
-    ShortCallBatch(TurnTaker call) {
-        this.call = call;
+    ShortCallBatch(Permit permit) {
+        this.permit = permit;
     }
 
     /** Returns false if the call waits. Refusing it would cost as much as serving it. */
     boolean startOrWait(Flow flow, long cost, boolean isExempt) {
-        call.pin();
-        Outcome entry = requestTurn(flow, Resource.SOCKETS, cost, isExempt);
-        if (entry != Outcome.QUEUED) {
-            call.unpin();
+        permit.pin();
+        Outcome outcome = requestTurn(flow, Resource.SOCKETS, cost, isExempt);
+        if (outcome != Outcome.QUEUED) {
+            permit.unpin();
         }
-        if (entry == Outcome.STARTED) {
+        if (outcome == Outcome.STARTED) {
             endTurnAfterRound();
-        } else if (entry == Outcome.QUEUED) {
-            call.suspend();
+        } else if (outcome == Outcome.QUEUED) {
+            permit.suspend();
         }
-        return entry != Outcome.QUEUED;
+        return outcome != Outcome.QUEUED;
     }
 
     private void endTurnAfterRound() {
         try {
-            if (call.call().loop() instanceof ScheduledExecutorService loop) {
+            if (permit.call().loop() instanceof ScheduledExecutorService loop) {
                 // Unlike a plain task, a scheduled one lets the loop look at its sockets first.
                 var _ = loop.schedule(this, 0, TimeUnit.NANOSECONDS);
                 return;
@@ -55,14 +55,14 @@ final class ShortCallBatch extends Job implements Runnable {
 
     @Override
     protected void started() {
-        call.resumeLater();
-        call.unpin();
+        permit.resumeLater();
+        permit.unpin();
         endTurnAfterRound();
     }
 
     @Override
     protected void dropped(boolean isTimeout) {
-        call.resumeLater();
-        call.unpin();
+        permit.resumeLater();
+        permit.unpin();
     }
 }

@@ -2,10 +2,9 @@ package dev.plinth.server.clients.local;
 
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
-import dev.plinth.server.clients.call.ChargedCall;
 import dev.plinth.server.clients.call.Client;
-import dev.plinth.server.clients.call.Receiver;
-import dev.plinth.server.clients.call.TurnTaker;
+import dev.plinth.server.clients.call.Permit;
+import dev.plinth.server.clients.call.RequestReader;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.EncodableMessage;
@@ -109,23 +108,23 @@ public final class LocalCall extends Call {
         return requests.isEmpty() && wanted.get() > 0;
     }
 
-    /** See {@link Receiver#takeEarlyTurnOrWait}. */
+    /** See {@link RequestReader#takeEarlyTurnOrWait(int, Runnable)}. */
     public boolean takeEarlyTurnOrWait(int length, Runnable next) {
-        return !(ChargedCall.unwrap(listener) instanceof Receiver receiver)
-                || receiver.takeEarlyTurnOrWait(length, next);
+        return !(listener instanceof RequestReader reader)
+                || reader.takeEarlyTurnOrWait(length, next);
     }
 
     /** Gives that turn back before the request is sent. The call then takes another one. */
     public void giveUpTurn() {
-        if (ChargedCall.unwrap(listener) instanceof Receiver receiver) {
-            receiver.endTurn(/* isMeasured= */ false);
+        if (listener instanceof RequestReader reader) {
+            reader.permit().giveUpTurn();
         }
     }
 
     /** Call this after the end, so that the caller's call pays while a queue keeps this one. */
-    public void passPinsTo(TurnTaker outer) {
-        if (listener instanceof Receiver receiver) {
-            receiver.passPinsTo(outer);
+    public void passPinsTo(Permit outer) {
+        if (listener instanceof RequestReader reader) {
+            reader.permit().passPinsTo(outer);
         }
     }
 

@@ -46,8 +46,8 @@ final class OptimisticCharging implements ResponseCharging {
     }
 
     @Override
-    public boolean reserve(Memory call, long estimatedBytes, long keptBytes, Runnable retry) {
-        return call.reserve(estimatedBytes + keptBytes, retry);
+    public boolean reserveOrWait(Memory call, long estimatedBytes, long keptBytes, Runnable retry) {
+        return call.reserveOrWait(estimatedBytes + keptBytes, retry);
     }
 
     @Override

@@ -24,7 +24,7 @@ public interface ResponseCharging {
          *
          * @param retry runs after a wait
          */
-        boolean reserve(long bytes, Runnable retry);
+        boolean reserveOrWait(long bytes, Runnable retry);
 
         /** Never waits. */
         boolean tryReserve(long bytes);
@@ -45,8 +45,8 @@ public interface ResponseCharging {
     /** What a write reserves for its kept values, besides the estimate. */
     long keptBytes(MessageLite write);
 
-    /** Reserves both amounts, like {@link Memory#reserve}. */
-    boolean reserve(Memory call, long estimatedBytes, long keptBytes, Runnable retry)
+    /** Reserves both amounts, like {@link Memory#reserveOrWait}. */
+    boolean reserveOrWait(Memory call, long estimatedBytes, long keptBytes, Runnable retry)
             throws RefusedException;
 
     /**

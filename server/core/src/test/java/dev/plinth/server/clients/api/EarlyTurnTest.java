@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.call.ChargedCall;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.Receiver;
+import dev.plinth.server.clients.call.OpenCallCharge;
+import dev.plinth.server.clients.call.RequestReader;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.local.LocalCall;
 import dev.plinth.server.clients.local.LocalServices;
@@ -25,13 +25,13 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The gateway asks for a turn before it reads a large body. */
 final class EarlyTurnTest {
-    private static final class Busy extends Receiver {
+    private static final class Busy extends RequestReader {
         Busy(Call call) {
             super(call, MemoryBudget.unbounded());
         }
 
         @Override
-        protected boolean mayArrive(int length) {
+        protected boolean takeEarlyTurnOrWait(int length) {
             return false;
         }
 
@@ -55,7 +55,7 @@ final class EarlyTurnTest {
         try (var around =
                 new ServiceSurroundings(folder, MemoryBudget.unbounded(), Runnable::run)) {
             ServedMethod put =
-                    ChargedCall.around(
+                    OpenCallCharge.around(
                             new ServedMethod(KVGrpc.getPutMethod(), Busy::new),
                             new LimitedCalls(1 << 20),
                             null);

@@ -18,6 +18,7 @@ import dev.plinth.mvcc.WriteView;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.clients.call.SingleRequest;
 import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.clients.encoding.PlainEncoding;
 import dev.plinth.server.clients.encoding.RequestDecoder;
@@ -67,10 +68,14 @@ final class KvCallTest {
         return around.start(new FakeCall(KVGrpc.getTxnMethod()), request);
     }
 
+    static KvCall kvCall(FakeCall call) {
+        return (KvCall) ((SingleRequest) call.listener).method();
+    }
+
     /** The request's bytes in the log entry. */
     private static ByteString logged(FakeCall call) {
         assertThat(call.hasEnded()).as(() -> call.end().toString()).isFalse();
-        CodedInputStream in = CodedInputStream.newInstance(((KvCall) call.listener).entry());
+        CodedInputStream in = CodedInputStream.newInstance(kvCall(call).entry());
         try {
             var _ = in.readTag();
             return in.readBytes();
@@ -87,8 +92,7 @@ final class KvCallTest {
         around.enableAuth();
         PutRequest put =
                 PutRequest.newBuilder().setKey(hex("01")).setValue(hex("02".repeat(200))).build();
-        KvCall call =
-                (KvCall) around.call(KVGrpc.getPutMethod(), around.headersOf(name), put).listener;
+        KvCall call = kvCall(around.call(KVGrpc.getPutMethod(), around.headersOf(name), put));
         RequestHeader header =
                 RequestHeader.newBuilder()
                         .setID(call.requestId())
@@ -141,7 +145,7 @@ final class KvCallTest {
     @Test
     void anAppliedCallNoLongerKeepsItsRequest() {
         FakeCall call = put("0a016b120176");
-        KvCall write = (KvCall) call.listener;
+        KvCall write = kvCall(call);
         assertThat(write.entry()).isNotEmpty();
 
         write.applied(new ApplyResult.Done(2, ResponseBody.EMPTY));

@@ -70,7 +70,7 @@ final class LateTokenTest {
     void callThatFindsTheStoreClosedIsToldThatItHasStopped() {
         List<EtcdError> errors = new ArrayList<>();
         around.callers.identify(
-                new FakeCall(KVGrpc.getRangeMethod(), headers).unary(),
+                new FakeCall(KVGrpc.getRangeMethod(), headers).unary().permit(),
                 _ -> {
                     throw new DatabaseException.NotOpen();
                 },
@@ -100,7 +100,7 @@ final class LateTokenTest {
     void unexpectedFaultIsReported() {
         List<String> refusals = new ArrayList<>();
         around.callers.identify(
-                new FakeCall(KVGrpc.getRangeMethod(), headers).unary(),
+                new FakeCall(KVGrpc.getRangeMethod(), headers).unary().permit(),
                 _ -> {
                     throw new IllegalStateException("damaged page");
                 },

@@ -17,7 +17,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.call.FakeCall;
-import dev.plinth.server.clients.call.TurnTaker;
+import dev.plinth.server.clients.call.Permit;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.CallScheduler;
@@ -210,9 +210,9 @@ final class LongLeaseCallsTest {
 
                     @Override
                     public boolean takeTurnOrWait(
-                            TurnTaker call, Flow flow, Resource resource, long cost) {
+                            Permit permit, Flow flow, Resource resource, long cost) {
                         resources.add(resource);
-                        return real.takeTurnOrWait(call, flow, resource, cost);
+                        return real.takeTurnOrWait(permit, flow, resource, cost);
                     }
                 };
         serve();

@@ -134,7 +134,7 @@ final class LongTransactionTest {
         around.close();
         MemoryBudget memory = hasBudget ? new MemoryBudget(8 << 20) : MemoryBudget.unbounded();
         around = new ServiceSurroundings(folder, memory, pool::add);
-        KvCall call = (KvCall) call(txn).listener;
+        KvCall call = KvCallTest.kvCall(call(txn));
 
         assertThat(pool).hasSize(isLong ? 1 : 0);
         assertThat(call.writeCost() >= Costs.UNKNOWN).isEqualTo(isLong);

@@ -86,7 +86,7 @@ public final class FakeCall extends Call {
                     @Override
                     protected void run() {}
                 };
-        listener = unary;
+        listener = unary.reader();
         return unary;
     }
 

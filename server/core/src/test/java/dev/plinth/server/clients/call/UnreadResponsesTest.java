@@ -29,13 +29,13 @@ final class UnreadResponsesTest {
         Call second = answered();
         List<Call> late = List.of(new Call(), new Call(), new Call());
         assertThat(late).allMatch(Call::isPutOff);
-        first.unary.ended();
+        first.unary.permit().close();
         // Each end lets up to two calls continue.
         assertThat(continued).containsExactly(late.get(0), late.get(1));
         // This call has not answered yet, so nothing more counts, and the last one can continue.
-        late.get(0).unary.ended();
+        late.get(0).unary.permit().close();
         assertThat(continued).isEqualTo(late);
-        second.unary.ended();
+        second.unary.permit().close();
         assertThat(responses.isFull()).isFalse();
     }
 
@@ -48,8 +48,8 @@ final class UnreadResponsesTest {
                 () -> {
                     throw new RejectedExecutionException();
                 };
-        assertThat(waiting.unary.putOff(rejected)).isTrue();
-        first.unary.ended();
+        assertThat(waiting.unary.permit().passUnreadOrWait(rejected)).isFalse();
+        first.unary.permit().close();
         assertThat(waiting.call.end().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
     }
 
@@ -75,9 +75,9 @@ final class UnreadResponsesTest {
     void answerAfterARefusalDoesNotCount() {
         Call refused = new Call();
         refused.unary.fail(Status.RESOURCE_EXHAUSTED);
-        refused.unary.ended();
+        refused.unary.permit().close();
         // Like a long list, which is counted before it waits for a thread.
-        refused.unary.countUnread(2 * RESPONSE_BYTES);
+        refused.unary.permit().countUnread(2 * RESPONSE_BYTES);
         refused.answer();
         assertThat(responses.isFull()).isFalse();
     }
@@ -131,7 +131,7 @@ final class UnreadResponsesTest {
         final UnaryCall unary = call.unary();
 
         boolean isPutOff() {
-            return unary.isClientBehind() && unary.putOff(() -> continued.add(this));
+            return !unary.permit().passUnreadOrWait(() -> continued.add(this));
         }
 
         void answer() {

@@ -24,7 +24,8 @@ enum AdmissionBug {
     STREAM_RESERVES_FOR_THE_WORST_CASE("api.RangeStream$Output", "trySend", maxForMin()),
 
     /** A response keeps the memory that was only needed to build it. */
-    RESPONSE_KEEPS_ITS_ESTIMATE("call.UnaryCall", "respond", withoutCall("UnaryCall", "keepOnly")),
+    RESPONSE_KEEPS_ITS_ESTIMATE(
+            "call.UnaryCall", "respond", withoutCall("Permit", "shrinkResponseTo")),
 
     /** A request that stops arriving keeps its memory. */
     STOPPED_REQUEST_KEEPS_ITS_MEMORY(

@@ -1,10 +1,9 @@
-package dev.plinth.server.clients.api;
+package dev.plinth.server.clients.encoding;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.apply.RequestValidator;
 import dev.plinth.server.state.result.RefusedException;
@@ -16,10 +15,9 @@ import java.io.IOException;
  * size. Without this check, a client could keep the garbage collector busy with requests that are
  * rejected anyway.
  *
- * <p>The limit is the same as in {@link RequestValidator}, which checks all requests after
- * decoding.
+ * <p>It checks nothing else. {@link RequestValidator} applies the same limit again, after decoding.
  */
-final class TxnSizePrecheck {
+public final class TxnSizePrecheck {
     /** Smaller requests are not checked here, because their objects need little memory. */
     static final int SMALL_BYTES = 64 << 10;
 
@@ -31,11 +29,11 @@ final class TxnSizePrecheck {
     /**
      * @param operationsMax value of {@code --max-txn-ops}
      */
-    TxnSizePrecheck(int operationsMax) {
+    public TxnSizePrecheck(int operationsMax) {
         this.operationsMax = operationsMax;
     }
 
-    void check(byte[] array, int offset, int length) throws RefusedException {
+    public void check(byte[] array, int offset, int length) throws RefusedException {
         try {
             if (length > SMALL_BYTES && exceeds(array, offset, length, operationsMax, 0)) {
                 throw RefusedException.of(EtcdError.TOO_MANY_OPERATIONS);

@@ -1,11 +1,10 @@
-package dev.plinth.server.clients.api;
+package dev.plinth.server.clients.call;
 
-import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.state.result.RefusedException;
 
 /** Continues a call after a successful wait, and fails it otherwise. */
-final class CallBarrier implements BarrierCallback {
+public final class CallBarrier implements BarrierCallback {
     private final UnaryCall call;
     private final Runnable next;
 
@@ -19,8 +18,8 @@ final class CallBarrier implements BarrierCallback {
      *
      * @param next must not block
      */
-    static BarrierCallback pinning(UnaryCall call, Runnable next) {
-        call.pin();
+    public static BarrierCallback pinning(UnaryCall call, Runnable next) {
+        call.permit().pin();
         return new CallBarrier(call, next);
     }
 
@@ -29,13 +28,13 @@ final class CallBarrier implements BarrierCallback {
         try {
             next.run();
         } finally {
-            call.unpin();
+            call.permit().unpin();
         }
     }
 
     @Override
     public void failed(RefusedException reason) {
-        call.unpin();
+        call.permit().unpin();
         call.refuse(reason);
     }
 }

@@ -21,7 +21,7 @@ import org.openjdk.jcstress.infra.results.JJ_Result;
 @Outcome(id = "0, 0", expect = Expect.ACCEPTABLE)
 @Outcome(expect = Expect.FORBIDDEN, desc = "memory is lost, or there is too much of it")
 @State
-public class ChargedCallStress {
+public class PermitStress {
     private static final int BYTES = 5000;
 
     private final MemoryBudget memory = new MemoryBudget(1 << 20);
@@ -33,16 +33,16 @@ public class ChargedCallStress {
     public void work() {
         received.received(BYTES);
         received.received(BYTES);
-        var _ = call.reserve(BYTES, () -> {});
-        var _ = call.reserve(2 * BYTES, () -> {});
-        call.keepOnly(BYTES);
+        var _ = call.permit().reserveOrWait(BYTES, () -> {});
+        var _ = call.permit().reserveOrWait(2 * BYTES, () -> {});
+        call.permit().shrinkResponseTo(BYTES);
     }
 
     /** The end of the call. */
     @Actor
     public void end() {
         received.end();
-        call.ended();
+        call.permit().close();
     }
 
     /** Bytes that are still charged. */

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * ReservedCapacity} for its request, and its method starts only if that is exempt. For the call's
  * loop.
  */
-final class SpareCall implements Call.Listener {
+final class OverQuotaCall implements Call.Listener {
     private final Call call;
     private final Call.Handler handler;
     private final ExemptRequests exempt;
@@ -21,7 +21,7 @@ final class SpareCall implements Call.Listener {
     private byte @Nullable [] request;
     private Call.Listener inner = Call.Listener.NONE;
 
-    SpareCall(
+    OverQuotaCall(
             Call call,
             Call.Handler handler,
             ExemptRequests exempt,
@@ -85,8 +85,10 @@ final class SpareCall implements Call.Listener {
             return;
         }
         inner = handler.start(call);
-        if (inner instanceof Receiver receiver) {
-            receiver.limitAsTenant();
+        if (inner instanceof RequestReader reader) {
+            ReservedCapacity.Slot kept = place;
+            place = null;
+            reader.permit().holdOpenCall(() -> room.leave(kept));
         }
         byte[] array = inner.arrayFor(bytes.length);
         int offset = inner.offsetFor(bytes.length);
@@ -105,13 +107,7 @@ final class SpareCall implements Call.Listener {
         try {
             inner.ended();
         } finally {
-            ReservedCapacity.Slot kept = place;
-            if (kept != null && inner instanceof PinnedCall pinned) {
-                place = null;
-                pinned.whenDropped(() -> room.leave(kept));
-            } else {
-                leave();
-            }
+            leave();
         }
     }
 }

@@ -1,4 +1,4 @@
-package dev.plinth.server.clients.api;
+package dev.plinth.server.clients.encoding;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

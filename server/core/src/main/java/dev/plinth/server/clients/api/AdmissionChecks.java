@@ -1,0 +1,141 @@
+package dev.plinth.server.clients.api;
+
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.ReadView;
+import dev.plinth.server.clients.budget.StoreMemory;
+import dev.plinth.server.clients.call.CallGuard;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.encoding.FastPathWrite;
+import dev.plinth.server.clients.policy.ClientPolicy;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.state.apply.BackendQuota;
+import dev.plinth.server.state.apply.NamespaceCheck;
+import dev.plinth.server.state.apply.RequestValidator;
+import dev.plinth.server.state.apply.TxnExecutor;
+import dev.plinth.server.state.auth.RequestRights;
+import dev.plinth.server.state.result.RefusedException;
+
+/**
+ * The steps of {@link Admission} that refuse a call, by throwing. None of them waits or takes
+ * anything that must be released. A rule that needs no state belongs into {@link RequestValidator}.
+ * Any thread.
+ */
+final class AdmissionChecks {
+    private final KeyValueStore store;
+    private final StoreMemory storeMemory;
+    private final ClientPolicy policy;
+    private final CallGuard guard;
+    private final SpaceCheck space;
+    private final RequestValidator validator;
+    private final RequestRights rights;
+    private final OldMemberCheck oldMembers;
+    private final NamespaceCheck namespaces;
+
+    AdmissionChecks(
+            ServiceContext context, CallGuard guard, SpaceCheck space, TxnExecutor executor) {
+        this.store = context.state().store();
+        this.storeMemory = context.state().memory();
+        this.policy = context.state().policy();
+        this.guard = guard;
+        this.space = space;
+        this.validator = new RequestValidator(context.limits().txnOperationsMax());
+        this.rights = new RequestRights(context.state().auth(), store.lessor());
+        this.oldMembers = new OldMemberCheck(context.state(), rights, executor);
+        this.namespaces = new NamespaceCheck(store.quotas());
+    }
+
+    void preconditions(KvCall call) throws RefusedException {
+        boolean isLocal =
+                call.isRead()
+                        && call.message() instanceof RangeRequest range
+                        && range.getSerializable();
+        guard.check(/* allowedOnLearner= */ isLocal, call.call().headers());
+    }
+
+    void space(KvCall call) throws RefusedException {
+        if (call.isFastPath()) {
+            space.check(FastPathWrite.chargeBytes(call.summary()));
+            if (FastPathWrite.hasPut(call.summary())) {
+                policy.checkPut();
+                storeMemory.checkPut(FastPathWrite.hasLease(call.summary()));
+            }
+        } else if (call.message() instanceof PutRequest put) {
+            space.check(BackendQuota.charge(put));
+            policy.checkPut();
+            storeMemory.check(put);
+        } else if (call.message() instanceof TxnRequest txn) {
+            space.check(BackendQuota.charge(txn));
+            if (policy.arePutsRefused() && StoreMemory.hasPut(txn)) {
+                policy.checkPut();
+            }
+            storeMemory.check(txn);
+        }
+    }
+
+    void validity(KvCall call) throws RefusedException {
+        if (call.isFastPath()) {
+            // FastPathWrite has accepted it, so it is valid.
+            return;
+        }
+        switch (call.message()) {
+            case RangeRequest range -> validator.check(range);
+            case PutRequest put -> validator.check(put);
+            case DeleteRangeRequest delete -> validator.check(delete);
+            default -> {
+                TxnRequest txn = (TxnRequest) call.message();
+                call.hasManyOperations =
+                        validator.checkOperations(txn) > Admission.SHORT_TXN_OPERATIONS;
+                policy.checkTxn(txn);
+            }
+        }
+    }
+
+    /** Permissions count when a write is applied. This only saves the work on a long one. */
+    void earlyPermissions(KvCall call) throws RefusedException {
+        if (call.hasManyOperations) {
+            rights.check((TxnRequest) call.message(), call.caller);
+        }
+    }
+
+    void overlap(KvCall call) throws RefusedException {
+        if (!call.isFastPath() && call.message() instanceof TxnRequest txn) {
+            validator.checkOverlap(txn);
+        }
+    }
+
+    void oldMembers(KvCall call) throws RefusedException {
+        if (!call.isRead() && oldMembers.appliesTo(call)) {
+            oldMembers.check((TxnRequest) call.message(), call.caller, call);
+        }
+    }
+
+    /** Only an early check, which keeps the log from filling. Applying the write decides. */
+    void quotas(KvCall call) throws RefusedException {
+        if (call.isRead() || store.quotas().isEmpty()) {
+            return;
+        }
+        // The view and the usage counts must belong to the same revision.
+        long counted = store.quotas().settledRevision();
+        try (ReadView view = store.read()) {
+            if (view.revision() == counted && call.message() instanceof PutRequest put) {
+                rights.check(put, call.caller);
+                namespaces.check(put, view);
+            } else if (view.revision() == counted && call.message() instanceof TxnRequest txn) {
+                rights.check(txn, call.caller);
+                namespaces.check(txn, view, call);
+            }
+        } catch (RefusedException refusal) {
+            if (store.quotas().settledRevision() != counted) {
+                return;
+            }
+            if (call.isCaughtUp && refusal.error() == EtcdError.NAMESPACE_QUOTA_EXCEEDED) {
+                store.quotas().refused();
+            }
+            throw refusal;
+        }
+    }
+}

@@ -1,0 +1,267 @@
+package dev.plinth.server.clients.api;
+
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.ReadView;
+import dev.plinth.server.clients.api.Admission.Step;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.call.CallBarrier;
+import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.Permit;
+import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.context.ServiceLimits;
+import dev.plinth.server.clients.fair.CallScheduler;
+import dev.plinth.server.clients.fair.RequestKeys;
+import dev.plinth.server.clients.policy.ResponseCharging;
+import dev.plinth.server.fair.Costs;
+import dev.plinth.server.fair.Flow;
+import dev.plinth.server.fair.Resource;
+import dev.plinth.server.replication.member.BarrierCallback;
+import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.apply.RequestValidator;
+import dev.plinth.server.state.auth.Caller;
+import dev.plinth.server.state.result.RefusedException;
+import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The steps of {@link Admission} in which a call may wait. Each returns true if the call may go on
+ * now. Otherwise, the call is resumed later, or refused because its wait would be too long. What it
+ * acquires belongs to its {@link Permit}. Any thread.
+ */
+final class AdmissionWaits {
+    /** Requests that wait for a rate limit may hold such a part of the budget. */
+    private static final int DELAYED_BUDGET_PARTS = 8;
+
+    private final Admission admission;
+    private final LocalMember member;
+    private final KeyValueStore store;
+    private final MemoryBudget memory;
+    private final CallScheduler scheduler;
+    private final Callers callers;
+    private final ResponseCharging charging;
+    private final ResponseSizes sizes;
+
+    /** Counts the writes that may return a pair of unknown size. */
+    private final Semaphore unestimated;
+
+    private final Runnable endUnestimated;
+
+    AdmissionWaits(ServiceContext context, Callers callers, Admission admission) {
+        this.admission = admission;
+        this.member = context.state().member();
+        this.store = context.state().store();
+        this.memory = context.memory();
+        this.scheduler = context.scheduler();
+        this.callers = callers;
+        // Values may be older than a limit that was lowered.
+        int pairBytes =
+                Math.max(
+                        context.limits().requestBytesMax(),
+                        ServiceLimits.DEFAULT.requestBytesMax());
+        this.charging = context.state().policy().newResponseCharging(memory, pairBytes);
+        this.sizes =
+                new ResponseSizes(
+                        store.watchHub()::isWatched, memory.limitBytes(), charging.prepaidBytes());
+        this.unestimated = new Semaphore(charging.unestimatedWritesMax());
+        this.endUnestimated = unestimated::release;
+    }
+
+    /** Before the first step: during a flood, a long request takes its turn before its memory. */
+    boolean earlyTurn(KvCall call, int bytes) {
+        Flow flow = scheduler.isContended() ? scheduler.flowOf(call.call()) : null;
+        if (flow == null) {
+            return true;
+        }
+        call.permit().markRequestPending();
+        return scheduler.takeTurnOrWait(call.permit(), flow, Resource.WRITES, Costs.ofWrite(bytes));
+    }
+
+    boolean rateLimits(KvCall call) {
+        // Now, because the turn may be taken within the raft loop.
+        call.flow = scheduler.flowOf(call.call());
+        if (!scheduler.hasLimits()) {
+            return true;
+        }
+        long heldMax =
+                memory.isBounded() ? memory.limitBytes() / DELAYED_BUDGET_PARTS : Long.MAX_VALUE;
+        return scheduler.passLimitsOrWait(call.permit(), call::message, call.bytes(), heldMax);
+    }
+
+    boolean readBarrier(KvCall call) {
+        if (!call.isRead() || isSerializable(call)) {
+            return true;
+        }
+        AfterBarrier barrier = new AfterBarrier(call, isShort(call));
+        call.permit().pin();
+        member.readBarrier(barrier);
+        barrier.asker = null;
+        return false;
+    }
+
+    private static boolean isSerializable(KvCall read) {
+        return read.message() instanceof RangeRequest range
+                ? range.getSerializable()
+                : RequestValidator.isSerializable((TxnRequest) read.message());
+    }
+
+    /**
+     * Goes on at once only if the barrier is passed at once. A later call comes from within a turn
+     * of the raft or apply loop, even on the same thread, and must not read for clients. A short
+     * read then goes to its connection's loop, which has to wake up for the response anyway.
+     */
+    private final class AfterBarrier implements BarrierCallback, Runnable {
+        private final KvCall call;
+        private final boolean isShort;
+
+        /** Not volatile: for other threads, the old value means the same as null. */
+        private @Nullable Thread asker = Thread.currentThread();
+
+        AfterBarrier(KvCall call, boolean isShort) {
+            this.call = call;
+            this.isShort = isShort;
+        }
+
+        @Override
+        public void passed() {
+            try {
+                goOn();
+            } finally {
+                call.permit().unpin();
+            }
+        }
+
+        private void goOn() {
+            if (!isShort) {
+                // This only takes its turn, and then moves to the pool.
+                call.isOnPool = false;
+                run();
+            } else if (Thread.currentThread().equals(asker)) {
+                run();
+            } else {
+                call.call().later(this);
+            }
+        }
+
+        @Override
+        public void run() {
+            admission.proceed(call);
+        }
+
+        @Override
+        public void failed(RefusedException reason) {
+            call.permit().unpin();
+            call.refuse(reason);
+        }
+    }
+
+    boolean turn(KvCall call) {
+        Flow flow = call.flow;
+        if (flow == null) {
+            return true;
+        }
+        Permit permit = call.permit();
+        if (call.isRead() && isShort(call)) {
+            boolean isExempt = RequestKeys.isExempt(call.message());
+            return scheduler.admitShortOrWait(permit, flow, Costs.SHORT_CALL, isExempt);
+        }
+        call.isLongRead = call.isRead();
+        long cost = call.isRead() ? flow.readCost() : call.writeCost();
+        if (permit.tryKeepTurn(cost)) {
+            return true;
+        }
+        if (call.isRead()) {
+            return scheduler.takeTurnOrWait(permit, flow, Resource.READS, cost);
+        }
+        long due = flow.sample(cost);
+        return due == 0 || scheduler.takeTurnOrWait(permit, flow, Resource.WRITES, due);
+    }
+
+    boolean poolIfLong(KvCall call) {
+        return call.isFastPath() || call.isOnPool || isShort(call) || pool(call);
+    }
+
+    boolean pool(KvCall call) {
+        admission.proceedOnPool(call);
+        return false;
+    }
+
+    /** Whether an event loop may read this, or check this write and estimate its response. */
+    private boolean isShort(KvCall call) {
+        return switch (call.message()) {
+            case RangeRequest range -> range.getRangeEnd().isEmpty();
+            case DeleteRangeRequest delete -> !memory.isBounded() || delete.getRangeEnd().isEmpty();
+            case TxnRequest txn -> !call.isRead() && !ResponseSizes.isLong(txn);
+            default -> true;
+        };
+    }
+
+    /** A call that is cancelled stops here for good. */
+    boolean unreadResponses(KvCall call) {
+        if (!call.returnsPairs()) {
+            return true;
+        }
+        // Asking first saves the usual call the object for the retry.
+        Permit permit = call.permit();
+        return !call.isCancelled()
+                && (!permit.isClientBehind() || permit.passUnreadOrWait(retryOf(call)));
+    }
+
+    private Runnable retryOf(KvCall call) {
+        return () -> admission.retryFrom(Step.TURN, call);
+    }
+
+    boolean responseMemory(KvCall call) throws RefusedException {
+        if (call.isRead() || !call.copiesPairs() || !memory.isBounded()) {
+            return true;
+        }
+        if (call.isFastPath() && unestimated.tryAcquire()) {
+            call.permit().whenClosed(endUnestimated);
+            return true;
+        }
+        if (!call.isCaughtUp && charging.mustCatchUp(call.message())) {
+            catchUp(call, Step.TURN);
+            return false;
+        }
+        try (ReadView view = store.read()) {
+            long bytes =
+                    switch (call.message()) {
+                        case PutRequest put -> sizes.responseBytes(put, view);
+                        case DeleteRangeRequest delete -> sizes.responseBytes(delete, view);
+                        default -> sizes.responseBytes((TxnRequest) call.message(), view, call);
+                    };
+            call.keptBytes = charging.keptBytes(call.message());
+            return charging.reserveOrWait(call.permit(), bytes, call.keptBytes, retryOf(call));
+        }
+    }
+
+    /** Corrects that reservation while the write is applied, since the estimate may be outdated. */
+    boolean mayReturn(KvCall call, long bytes) {
+        return charging.mayReturn(call.permit(), call.keptBytes + bytes);
+    }
+
+    boolean user(KvCall call) throws RefusedException {
+        Caller known = callers.known(call.call());
+        if (known == null) {
+            callers.identify(
+                    call,
+                    late -> {
+                        call.caller = late;
+                        admission.proceed(call);
+                    });
+            return false;
+        }
+        call.caller = known;
+        call.madeBy(known.user());
+        return true;
+    }
+
+    /** Waits until this member has applied all that is committed now, and then repeats a step. */
+    void catchUp(KvCall call, Step step) {
+        call.isCaughtUp = true;
+        member.readBarrier(CallBarrier.pinning(call, () -> admission.retryFrom(step, call)));
+    }
+}

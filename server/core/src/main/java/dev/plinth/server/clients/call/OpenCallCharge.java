@@ -1,0 +1,136 @@
+package dev.plinth.server.clients.call;
+
+import dev.plinth.api.etcdserverpb.LeaseGrpc;
+import dev.plinth.api.v3electionpb.ElectionGrpc;
+import dev.plinth.api.v3lockpb.LockGrpc;
+import dev.plinth.server.clients.encoding.ErrorMapping;
+import dev.plinth.server.clients.policy.CallQuota;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.rpc.ServedMethod;
+import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.walio.io.Check;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What one call counts against a {@link CallQuota}. It is charged before the method starts, and the
+ * call's {@link Permit} releases it. For the call's loop, except for that.
+ */
+public final class OpenCallCharge implements Runnable {
+    private static final long CALL_BYTES = 6 << 10;
+
+    /** What a put takes, with its headers. */
+    static final long USUAL_BYTES = CALL_BYTES + 512;
+
+    /** A contender also has a thread, and calls of its own. */
+    private static final long CONTENDER_BYTES = 24 << 10;
+
+    /** It keeps its name in its request, in its key, and in those calls. */
+    private static final long CONTENDER_COPIES = 8;
+
+    private static final Set<String> CONTENDERS =
+            Set.of(LockGrpc.SERVICE_NAME, ElectionGrpc.SERVICE_NAME);
+
+    private static final String RENEWAL = LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
+
+    private final Call call;
+    private final CallQuota quota;
+    private long chargedBytes;
+
+    private OpenCallCharge(Call call, CallQuota quota) {
+        this.call = call;
+        this.quota = quota;
+    }
+
+    /**
+     * The same method, which refuses the calls for which the quota has no room.
+     *
+     * @param method must listen with a {@link RequestReader}, unless it ends the call at its start
+     * @param exempt the requests that get through even then; null if it has none
+     */
+    public static ServedMethod around(
+            ServedMethod method, CallQuota quota, @Nullable ExemptRequests exempt) {
+        MethodDescriptor<?, ?> descriptor = method.descriptor();
+        boolean isRenewal = RENEWAL.equals(descriptor.getFullMethodName());
+        boolean isContender = CONTENDERS.contains(String.valueOf(descriptor.getServiceName()));
+        return new ServedMethod(
+                descriptor,
+                call ->
+                        new OpenCallCharge(call, quota)
+                                .start(method.handler(), isRenewal, isContender, exempt));
+    }
+
+    private Call.Listener start(
+            Call.Handler handler,
+            boolean isRenewal,
+            boolean isContender,
+            @Nullable ExemptRequests exempt) {
+        long bytes = (isContender ? CONTENDER_BYTES : CALL_BYTES) + call.headers().bytes();
+        try {
+            charge(bytes, isRenewal);
+        } catch (RefusedException refused) {
+            Status refusal = ErrorMapping.status(refused);
+            if (exempt != null) {
+                return new OverQuotaCall(call, handler, exempt, quota.reservedCapacity(), refusal)
+                        .start(bytes);
+            }
+            call.close(refusal);
+            return Call.Listener.NONE;
+        }
+        if (isRenewal || isContender) {
+            // Their charge has no room for responses that the client does not read.
+            var _ = call.keepQueueShort();
+        }
+        Call.Listener listener;
+        try {
+            listener = handler.start(call);
+        } catch (RuntimeException | Error fault) {
+            run();
+            throw fault;
+        }
+        if (!(listener instanceof RequestReader reader)) {
+            Check.that(listener.equals(Call.Listener.NONE), "a call has no permit");
+            return new Refused();
+        }
+        reader.permit().holdOpenCall(this);
+        if (isContender) {
+            reader.chargeCopiesWith(this::tryChargeCopies);
+        }
+        return reader;
+    }
+
+    private void charge(long bytes, boolean isRenewal) throws RefusedException {
+        quota.charge(bytes, isRenewal);
+        chargedBytes += bytes;
+    }
+
+    private boolean tryChargeCopies(int requestBytes) {
+        try {
+            charge(CONTENDER_COPIES * requestBytes, /* isRenewal= */ false);
+            return true;
+        } catch (RefusedException refused) {
+            call.close(ErrorMapping.status(refused));
+            return false;
+        }
+    }
+
+    /** Releases the charge. */
+    @Override
+    public void run() {
+        quota.release(chargedBytes);
+        chargedBytes = 0;
+    }
+
+    /** A call that its method has refused is open until the client has got that. */
+    private final class Refused implements Call.Listener {
+        @Override
+        public void message(byte[] array, int offset, int length) {}
+
+        @Override
+        public void ended() {
+            run();
+        }
+    }
+}

@@ -1,0 +1,222 @@
+package dev.plinth.server.clients.call;
+
+import dev.plinth.server.clients.budget.ArrivingRequest;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.encoding.ErrorMapping;
+import dev.plinth.server.rpc.Call;
+import dev.plinth.server.state.result.RefusedException;
+import io.grpc.Status;
+import java.util.function.IntPredicate;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Receives the requests of a call, and charges them to the call's {@link Permit} while they arrive.
+ * It closes the permit when the call ends. For the call's loop.
+ *
+ * <p>While the process has keyspaces, each store also pays for a complete request that this does
+ * not cover: one on a stream, one that was compressed, or one that has lost its memory. Thousands
+ * of them could wait on the heap.
+ */
+public abstract class RequestReader implements Call.Listener, Permit.Holder, ArrivingRequest.Owner {
+    /** The charge for a tenant's open call covers so much of its request. */
+    static final int FREE_BYTES = 4 << 10;
+
+    protected final Call call;
+    protected final Permit permit;
+    private final MemoryBudget memory;
+
+    /** Goes on with a request that waits for its turn to arrive; otherwise null. */
+    private @Nullable Runnable arrival;
+
+    /** Only a tenant's lock or election has one. Gets a length, and may refuse the call. */
+    private @Nullable IntPredicate tryChargeCopies;
+
+    /** The length of the latest request on the wire; -1 if the call has no socket. */
+    private int announcedBytes = -1;
+
+    private boolean isRefused;
+
+    @SuppressWarnings("this-escape") // the permit only stores it
+    protected RequestReader(Call call, MemoryBudget memory) {
+        this.call = call;
+        this.memory = memory;
+        this.permit = new Permit(call, memory, this);
+    }
+
+    public final Call call() {
+        return call;
+    }
+
+    public final Permit permit() {
+        return permit;
+    }
+
+    /** Takes over a complete request. */
+    protected abstract void received(byte[] array, int offset, int length);
+
+    /** Goes on with a complete request after a wait for a turn or a rate limit. */
+    protected abstract void resume();
+
+    /** Whether a request waits for its memory before it arrives. Those of streams never do. */
+    boolean waitsForMemory() {
+        return false;
+    }
+
+    /** Lets a long request wait for its turn before it takes memory. */
+    protected boolean takeEarlyTurnOrWait(int length) {
+        return true;
+    }
+
+    /** Any wait for a turn or a rate limit is over. */
+    void waited() {}
+
+    /** Ends the whole call. */
+    public void fail(Status status) {
+        call.close(status);
+    }
+
+    @Override
+    public void refuse(RefusedException reason) {
+        call.close(ErrorMapping.status(reason));
+    }
+
+    final void chargeCopiesWith(IntPredicate tryCharge) {
+        tryChargeCopies = tryCharge;
+    }
+
+    @Override
+    public final Call.Memory announced(int length, @Nullable LongSupplier connectionBytes) {
+        announcedBytes = length;
+        boolean isSmall = length <= ArrivingRequest.SMALL_BYTES;
+        if (permit.arriving() == null && !isSmall && memory.isBounded()) {
+            permit.holdArriving(new ArrivingRequest(memory, waitsForMemory() ? this : null));
+        }
+        ArrivingRequest arriving = permit.arriving();
+        if (!isSmall && !takeEarlyTurnOrWait(length)) {
+            // It takes neither heap nor a part of the budget that others could wait for.
+            if (arriving != null) {
+                arriving.postpone(length);
+            }
+            arrival = () -> arriveLate(length, connectionBytes);
+            return Call.Memory.AWAITED;
+        }
+        if (arriving != null && !arriving.admits(length, connectionBytes)) {
+            permit.giveUpTurn();
+            return Call.Memory.AWAITED;
+        }
+        return arriving != null && waitsForMemory() ? Call.Memory.RESERVED : Call.Memory.UNRESERVED;
+    }
+
+    private void arriveLate(int length, @Nullable LongSupplier connectionBytes) {
+        ArrivingRequest arriving = permit.arriving();
+        if (arriving == null) {
+            call.memoryChanged(Call.Memory.UNRESERVED);
+        } else if (arriving.admits(length, connectionBytes)) {
+            call.memoryChanged(Call.Memory.RESERVED);
+        } else {
+            permit.giveUpTurn();
+        }
+    }
+
+    /**
+     * Asks for the turn of a request that the gateway has yet to read and to charge.
+     *
+     * @param next runs after a wait, unless the call has ended
+     */
+    public final boolean takeEarlyTurnOrWait(int length, Runnable next) {
+        boolean hasTurn = takeEarlyTurnOrWait(length);
+        if (!hasTurn) {
+            arrival = next;
+        }
+        return hasTurn;
+    }
+
+    @Override
+    public final void resumeAfterWait() {
+        waited();
+        Runnable waiting = arrival;
+        arrival = null;
+        if (waiting == null) {
+            resume();
+        } else {
+            waiting.run();
+        }
+    }
+
+    @Override
+    public final void admitted() {
+        call.memoryChanged(Call.Memory.RESERVED);
+    }
+
+    @Override
+    public final void reclaimed() {
+        call.memoryChanged(Call.Memory.UNRESERVED);
+    }
+
+    @Override
+    public final void later(Runnable task) {
+        call.later(task);
+    }
+
+    @Override
+    public final void arrived(int bytes) {
+        ArrivingRequest arriving = permit.arriving();
+        if (arriving == null) {
+            return;
+        }
+        arriving.received(bytes);
+        if (permit.sharesHeap() && !isRefused && !waitsForMemory() && announcedBytes > FREE_BYTES) {
+            try {
+                arriving.checkRoom();
+            } catch (RefusedException reason) {
+                refuseCall(reason);
+            }
+        }
+    }
+
+    private void refuseCall(RefusedException reason) {
+        isRefused = true;
+        fail(ErrorMapping.status(reason));
+    }
+
+    @Override
+    public final void message(byte[] array, int offset, int length) {
+        if (tryChargeCopies != null && !tryChargeCopies.test(length)) {
+            return;
+        }
+        ArrivingRequest arriving = permit.arriving();
+        if (arriving != null) {
+            arriving.read();
+        }
+        if (!isRefused && (!permit.sharesHeap() || tryChargeRest(length))) {
+            received(array, offset, length);
+        }
+    }
+
+    /** Returns false if it has refused the call. */
+    private boolean tryChargeRest(int length) {
+        // The gateway charges the body of a unary call itself.
+        if (announcedBytes < 0 && waitsForMemory()) {
+            permit.chargedByGateway(length);
+            return true;
+        }
+        ArrivingRequest arriving = permit.arriving();
+        long bytes = length - (arriving == null ? 0 : arriving.heldBytes());
+        try {
+            if (bytes > FREE_BYTES) {
+                permit.chargeUncovered(bytes);
+            }
+            return true;
+        } catch (RefusedException reason) {
+            refuseCall(reason);
+            return false;
+        }
+    }
+
+    /** To do more at the end, override {@link #closed}. */
+    @Override
+    public final void ended() {
+        permit.close();
+    }
+}
