@@ -30,6 +30,9 @@ class ReasonsTest {
                 "RANGE_STREAM_FILTER_UNSUPPORTED"
             })
     void theClientKnows(EtcdError error) {
+        assertThat(Reason.values())
+                .as("the client's Reason; an error that etcd lacks belongs into the list above")
+                .anyMatch(known -> known.name().equals(error.name()));
         Reason reason = Reason.valueOf(error.name());
         assertThat(reason.code()).isEqualTo(error.code());
         assertThat(reason.text()).isEqualTo(error.text());

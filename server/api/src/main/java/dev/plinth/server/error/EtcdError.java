@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Clients check the texts as well as the codes, so both are etcd's. Two errors have the code
  * Unknown although another one would fit better, because that is what etcd sends.
+ *
+ * <p>Add a new error of etcd also to the client's {@code Reason}, and one that etcd lacks to the
+ * exceptions in {@code ReasonsTest}, in {@code server/testing}.
  */
 public enum EtcdError {
     KEY_NOT_PROVIDED(Code.INVALID_ARGUMENT, "key is not provided"),

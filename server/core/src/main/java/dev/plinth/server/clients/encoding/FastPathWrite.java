@@ -1,28 +1,31 @@
 package dev.plinth.server.clients.encoding;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.mvcc.quota.NamespaceQuotas;
 import dev.plinth.server.state.apply.BackendQuota;
-import java.util.Arrays;
+import dev.plinth.server.state.apply.RequestValidator;
 
 /**
  * Recognizes the usual writes in their encoded form, so that they reach the log without being
- * decoded. These are a put without options, and a transaction that compares single keys and then
- * puts, deletes or gets one key in each branch.
+ * decoded, and without the checks of {@link RequestValidator}. These are a put without options, and
+ * a transaction that compares single keys and then puts, deletes or gets one key in each branch.
  *
- * <p>It accepts only valid requests in exactly the encoding that protobuf writes. Everything else
- * is decoded, and gets its error there. The methods that skip a field return their start if the
- * field is missing or unusual, so the scan then stops short of the end.
+ * <p>So it must accept only requests that the validator would accept, and only in exactly the
+ * encoding that protobuf writes. It refuses nothing: everything else is decoded, and gets its error
+ * there.
+ *
+ * <p>The scan skips the expected fields in their order. It does not advance over a field that is
+ * missing or oddly encoded. So a request has nothing unexpected if the scan reaches its end.
  */
 public final class FastPathWrite {
-    /** The result for all other requests. Usual ones get facts, which the methods below read. */
+    /**
+     * The result for all other requests. Those of the fast path get a summary, packed into a number
+     * to save an object. The methods below read it.
+     */
     public static final long NEEDS_DECODING = -1;
 
     private static final long CHARGE = (1L << 40) - 1;
@@ -33,7 +36,7 @@ public final class FastPathWrite {
 
     private static final long EMPTY_PUT_CHARGE =
             BackendQuota.charge(PutRequest.getDefaultInstance());
-    private static final byte[] QUOTA_SPACE = NamespaceQuotas.SPACE.getBytes(UTF_8);
+
     private static final int LENGTH_BYTES_MAX = 4;
     private static final int NUMBER_BYTES_MAX = 10;
 
@@ -58,7 +61,7 @@ public final class FastPathWrite {
         return (summary & GET) != 0;
     }
 
-    /** The facts about a {@code PutRequest}. */
+    /** The summary of a {@code PutRequest}. */
     public static long put(byte[] array, int start, int end) {
         int keyEnd = skipFilled(array, start, end, PutRequest.KEY_FIELD_NUMBER);
         int valueEnd = skipFilled(array, keyEnd, end, PutRequest.VALUE_FIELD_NUMBER);
@@ -68,8 +71,7 @@ public final class FastPathWrite {
             return NEEDS_DECODING;
         }
         int key = content(array, start);
-        int prefixEnd = Math.min(keyEnd, key + QUOTA_SPACE.length);
-        if (Arrays.equals(array, key, prefixEnd, QUOTA_SPACE, 0, QUOTA_SPACE.length)) {
+        if (!RequestValidator.acceptsAnyPutOf(array, key, keyEnd)) {
             return NEEDS_DECODING;
         }
         int valueBytes = valueEnd == keyEnd ? 0 : valueEnd - content(array, keyEnd);
@@ -77,7 +79,7 @@ public final class FastPathWrite {
     }
 
     /**
-     * The facts about a {@code TxnRequest}.
+     * The summary of a {@code TxnRequest}.
      *
      * @param operationsMax at most {@code --max-txn-ops}
      */
@@ -119,7 +121,7 @@ public final class FastPathWrite {
                         || skipBytes(array, keyEnd, end, Compare.VALUE_FIELD_NUMBER) == end);
     }
 
-    /** The facts about the field with the only operation of a branch, if it has one. */
+    /** The summary of the field with the only operation of a branch, if it has one. */
     private static long branch(byte[] array, int start, int end) {
         if (start == end) {
             return 0;

@@ -1,5 +1,7 @@
 package dev.plinth.server.state.apply;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
@@ -11,10 +13,18 @@ import dev.plinth.mvcc.quota.NamespaceQuotas;
 import dev.plinth.mvcc.quota.QuotaLimits;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.result.RefusedException;
+import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Checks key-value requests without using any state, before anything is proposed or read.
+ * Checks key-value requests without using any state, before anything is proposed or read. It never
+ * runs while an entry is applied, so a new rule cannot make the members of a mixed cluster differ.
+ *
+ * <p><b>Most writes are not decoded, and skip the {@code check} methods</b>; see {@code
+ * clients.encoding.FastPathWrite}. So write a rule about the key of a put into {@link
+ * #errorOfPutKey}, which both ways use. After any other new rule about a write, the fast path must
+ * decline the requests that break it.
  *
  * <p>Immutable. Takes time linear in the number of operations, except for {@link #checkOverlap},
  * which sorts keys.
@@ -27,7 +37,7 @@ public final class RequestValidator {
      */
     public static final int NESTED_MESSAGES_MAX = 1000;
 
-    private static final ByteString QUOTA_SPACE = ByteString.copyFromUtf8(NamespaceQuotas.SPACE);
+    private static final byte[] QUOTA_SPACE = NamespaceQuotas.SPACE.getBytes(UTF_8);
 
     private final int txnOperationsMax;
 
@@ -72,9 +82,29 @@ public final class RequestValidator {
         }
     }
 
+    /** The rules about the key of a put, also in a transaction. Returns null if it is valid. */
+    static @Nullable EtcdError errorOfPutKey(byte[] array, int start, int end) {
+        return start == end ? EtcdError.KEY_NOT_PROVIDED : null;
+    }
+
+    /** Pairs with a certain prefix set the quotas of other prefixes. */
+    private static boolean isQuotaKey(byte[] array, int start, int end) {
+        int prefixEnd = Math.min(end, start + QUOTA_SPACE.length);
+        return Arrays.equals(array, start, prefixEnd, QUOTA_SPACE, 0, QUOTA_SPACE.length);
+    }
+
+    /** Whether a put of this key, without options, is valid whatever its value and lease are. */
+    public static boolean acceptsAnyPutOf(byte[] array, int keyStart, int keyEnd) {
+        return errorOfPutKey(array, keyStart, keyEnd) == null
+                && !isQuotaKey(array, keyStart, keyEnd);
+    }
+
+    /** Not called for a put on the fast path, which asks {@link #acceptsAnyPutOf} instead. */
     public void check(PutRequest request) throws RefusedException {
-        if (request.getKey().isEmpty()) {
-            throw RefusedException.of(EtcdError.KEY_NOT_PROVIDED);
+        byte[] key = request.getKey().toByteArray();
+        EtcdError error = errorOfPutKey(key, 0, key.length);
+        if (error != null) {
+            throw RefusedException.of(error);
         }
         if (request.getIgnoreValue() && !request.getValue().isEmpty()) {
             throw RefusedException.of(EtcdError.VALUE_PROVIDED);
@@ -82,15 +112,8 @@ public final class RequestValidator {
         if (request.getIgnoreLease() && request.getLease() != 0) {
             throw RefusedException.of(EtcdError.LEASE_PROVIDED);
         }
-        checkQuota(request);
-    }
-
-    /**
-     * Pairs with a certain prefix set the quotas of other prefixes, so their values must be valid.
-     */
-    private static void checkQuota(PutRequest request) throws RefusedException {
         if (!request.getIgnoreValue()
-                && request.getKey().startsWith(QUOTA_SPACE)
+                && isQuotaKey(key, 0, key.length)
                 && QuotaLimits.parse(request.getValue().toByteArray()) == null) {
             throw RefusedException.of(EtcdError.INVALID_NAMESPACE_QUOTA);
         }

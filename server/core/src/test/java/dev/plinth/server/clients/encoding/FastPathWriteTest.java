@@ -10,9 +10,15 @@ import dev.plinth.mvcc.quota.NamespaceQuotas;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.apply.RequestValidator;
 import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.walio.peers.Launcher;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -51,6 +57,28 @@ final class FastPathWriteTest {
                 compare(changed);
             }
         }
+    }
+
+    /** Changing single bytes would not find a rule about a long key or value. */
+    @Test
+    void eachRuleOfTheValidatorIsKnownToTheFastPath() throws IOException {
+        Path validator =
+                Launcher.ofProject()
+                        .resolveSibling("server/core/src/main/java")
+                        .resolve(RequestValidator.class.getName().replace('.', '/') + ".java");
+        assertThat(
+                        Pattern.compile("\\bthrow ")
+                                .matcher(Files.readString(validator))
+                                .results()
+                                .count())
+                .as(
+                        """
+                        The refusals in RequestValidator. Most writes skip them. Write a rule about \
+                        the key of a put into RequestValidator.errorOfPutKey. For any other rule \
+                        about a write, let FastPathWrite return NEEDS_DECODING, add a case to \
+                        othersAreLeftToTheDecoder, and then change this number\
+                        """)
+                .isEqualTo(12);
     }
 
     private static void compare(byte[] bytes) throws RefusedException {
