@@ -18,7 +18,7 @@ public abstract class Job {
     }
 
     /** Null unless the job runs or waits. Written with the scheduler's lock held. */
-    volatile @Nullable FlowState state;
+    volatile @Nullable FlowState flowState;
 
     // Guarded by the scheduler's lock.
     boolean isWaiting;
@@ -62,7 +62,7 @@ public abstract class Job {
      * @param isMeasured whether the work is done, and its time depended only on the server
      */
     public final void endTurn(boolean isMeasured) {
-        FlowState own = state;
+        FlowState own = flowState;
         if (own != null) {
             own.flow.scheduler.endTurn(this, isMeasured);
         }
@@ -73,7 +73,7 @@ public abstract class Job {
      * it has no turn, or has lost it because that work costs far more than was announced.
      */
     public final boolean tryKeepTurn(long realCost) {
-        FlowState own = state;
+        FlowState own = flowState;
         return own != null && own.flow.scheduler.tryKeepTurn(this, realCost);
     }
 

@@ -47,7 +47,7 @@ final class RunningWrites {
     void removeAllOf(Flow keyspace) {
         for (Job job = oldest; job != null; ) {
             Job next = job.newer;
-            FlowState state = job.state;
+            FlowState state = job.flowState;
             if (state != null && state.flow.above(Flow.KEYSPACE).equals(keyspace)) {
                 remove(job);
             }

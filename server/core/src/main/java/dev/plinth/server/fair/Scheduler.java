@@ -146,7 +146,7 @@ public final class Scheduler {
             Job job, Flow connection, Resource resource, long cost, boolean isExempt) {
         long now = nowNanos();
         synchronized (this) {
-            if (job.state != null || cost <= 0 || connection.level != Flow.CONNECTION) {
+            if (job.flowState != null || cost <= 0 || connection.level != Flow.CONNECTION) {
                 throw new IllegalArgumentException("a job in use, no cost, or no connection");
             }
             contention.observe(connection, cost, root.load, now);
@@ -164,7 +164,7 @@ public final class Scheduler {
             if (connection.above(Flow.KEYSPACE).isGone() || (!starts && isFull(state, all))) {
                 return Job.Outcome.REFUSED;
             }
-            job.state = state;
+            job.flowState = state;
             job.cost = cost;
             job.isExempt = skipsQueue;
             addLoad(connection, job, 1);
@@ -209,7 +209,7 @@ public final class Scheduler {
     }
 
     private void start(Job job, long now) {
-        FlowState state = Objects.requireNonNull(job.state);
+        FlowState state = Objects.requireNonNull(job.flowState);
         FlowState all = root.state(state.resource);
         ConcurrencyLimit limit = limitOf(state.resource);
         if (all.waiting > 0) {
@@ -233,11 +233,11 @@ public final class Scheduler {
     boolean tryKeepTurn(Job job, long realCost) {
         long now = nowNanos();
         synchronized (this) {
-            if (job.state != null && !job.isWaiting && realCost <= 2 * job.cost) {
+            if (job.flowState != null && !job.isWaiting && realCost <= 2 * job.cost) {
                 endArrival(job);
                 job.sinceNanos = now;
-                if (job.state.resource == Resource.WRITES
-                        && !job.state.flow.above(Flow.KEYSPACE).isGone()) {
+                if (job.flowState.resource == Resource.WRITES
+                        && !job.flowState.flow.above(Flow.KEYSPACE).isGone()) {
                     writes.remove(job);
                     writes.add(job);
                 }
@@ -259,7 +259,7 @@ public final class Scheduler {
         long now = nowNanos();
         List<Job> started;
         synchronized (this) {
-            FlowState state = job.state;
+            FlowState state = job.flowState;
             if (state == null) {
                 return;
             }
@@ -296,7 +296,7 @@ public final class Scheduler {
                         && now - oldest.sinceNanos >= lostNanos
                         && root.state(Resource.WRITES).waiting > 0;
                 oldest = writes.oldest()) {
-            FlowState state = Objects.requireNonNull(oldest.state);
+            FlowState state = Objects.requireNonNull(oldest.flowState);
             takeOut(oldest);
             startWaiting(state, started, now);
         }
@@ -332,7 +332,7 @@ public final class Scheduler {
     }
 
     private void takeOut(Job job) {
-        FlowState state = Objects.requireNonNull(job.state);
+        FlowState state = Objects.requireNonNull(job.flowState);
         endArrival(job);
         writes.remove(job);
         if (!state.flow.above(Flow.KEYSPACE).isGone()) {
@@ -343,7 +343,7 @@ public final class Scheduler {
             }
             addLoad(state.flow, job, -1);
         }
-        job.state = null;
+        job.flowState = null;
     }
 
     /**
@@ -358,7 +358,7 @@ public final class Scheduler {
         while (state.waiting > 0) {
             Job next = state.next();
             lookForBacklog(state.resource, next.cost, now);
-            Flow keyspace = Objects.requireNonNull(next.state).flow.above(Flow.KEYSPACE);
+            Flow keyspace = Objects.requireNonNull(next.flowState).flow.above(Flow.KEYSPACE);
             if (keyspace.state(state.resource).isPausing
                     || (contention.isOn() && !state.hasRoom(next.cost, limit))) {
                 return;
@@ -377,7 +377,7 @@ public final class Scheduler {
         synchronized (this) {
             for (Job job : List.copyOf(arriving)) {
                 if (now - job.sinceNanos >= ARRIVAL_NANOS) {
-                    FlowState state = Objects.requireNonNull(job.state);
+                    FlowState state = Objects.requireNonNull(job.flowState);
                     takeOut(job);
                     startWaiting(state, started, now);
                 }

@@ -297,7 +297,7 @@ final class SchedulerTest {
     }
 
     private boolean countsAsLost(Work work) {
-        return work.state == null
+        return work.flowState == null
                 && work.resource == Resource.WRITES
                 && now - work.sinceNanos >= SECOND / 2;
     }
