@@ -83,7 +83,7 @@ class KeyspaceSimulationTest {
          * A tool knows one store: the metrics, and so the doctor, miss the backups of keyspaces.
          */
         METRICS_MISS_KEYSPACE_BACKUPS(
-                "coverage", 1, "server.backup.Progress", "isInTrouble", returningFalse()),
+                "coverage", 1, "server.backup.BackupProgress", "isInTrouble", returningFalse()),
 
         /** No check knows a refusal: a store calls itself healthy while its disk is too short. */
         SHORT_DISK_LOOKS_HEALTHY(
@@ -97,7 +97,7 @@ class KeyspaceSimulationTest {
         LOG_IS_NOT_CHARGED(
                 "disk",
                 1,
-                "keyspaces.memory.SharedDisk$Share",
+                "keyspaces.memory.SharedDisk$Quota",
                 "logBytesMax",
                 atStart(code -> code.loadConstant(Long.MAX_VALUE).lreturn())),
 
