@@ -148,7 +148,7 @@ public final class Bootstrap {
             ClusterPlan cluster =
                     plan.cluster() != null || dir.hasWal() ? plan.cluster() : plan(peerPort);
             dir.prepare();
-            MemberContext around =
+            MemberContext memberContext =
                     new MemberContext(
                             settings(config, plan.isAlone(), cluster == null),
                             dir,
@@ -156,7 +156,8 @@ public final class Bootstrap {
                             clock,
                             metrics,
                             log);
-            OpenedMember member = open(around, cluster, closed, sockets, ports, peerPort, parts);
+            OpenedMember member =
+                    open(memberContext, cluster, closed, sockets, ports, peerPort, parts);
             parts.onClose("first line", life::closing);
             context.onStarted().accept(member, sockets);
             return parts;
@@ -204,7 +205,7 @@ public final class Bootstrap {
     }
 
     private OpenedMember open(
-            MemberContext around,
+            MemberContext memberContext,
             @Nullable ClusterPlan plan,
             ClosedFiles closed,
             SocketLoops sockets,
@@ -226,27 +227,28 @@ public final class Bootstrap {
         }
         Engine engine =
                 new EngineOpener(
-                                around.config(),
+                                memberContext.config(),
                                 options.forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes),
                                 disk,
                                 clock,
                                 new LogMetrics(metrics),
                                 log)
-                        .open(around.dir(), plan, closed.log(), parts);
+                        .open(memberContext.dir(), plan, closed.log(), parts);
         if (plan == null && isEmpty(engine)) {
             // Old releases left such a log when the first start of a new cluster failed.
             log.warn(
                     "the log is empty; if this member does not join an existing cluster, remove"
                             + " its data directory and start it again",
                     "data-dir",
-                    around.dir().root().toString());
+                    memberContext.dir().root().toString());
         }
         // To open the store, all keys were sorted. That has left garbage in the old generation,
         // which otherwise would not be collected for a long time. A hand-over has saved the index.
         if (inherited == null) {
             System.gc();
         }
-        return new ProcessAssembly(around, lifecycle, parts, sockets, ports, peerPort, extensions)
+        return new ProcessAssembly(
+                        memberContext, lifecycle, parts, sockets, ports, peerPort, extensions)
                 .start(engine);
     }
 

@@ -69,10 +69,10 @@ public final class ConnectedMember {
             UnaryOperator<ClusterCalls> forClients,
             Runnable startAgain)
             throws StartException {
-        MemberContext around = wired.around;
-        ServerConfig config = around.config();
-        Clock clock = around.clock();
-        Log log = around.log();
+        MemberContext context = wired.context;
+        ServerConfig config = context.config();
+        Clock clock = context.clock();
+        Log log = context.log();
         long timeoutNanos = config.raft().requestTimeoutNanos();
         engine = wired.engine();
         MemberCore core = wired.core();
@@ -91,8 +91,8 @@ public final class ConnectedMember {
         successorFinder =
                 new SuccessorFinder(local, transport, engine.alarms()::suspects, peers.fitToLead());
         Consumer<Timers> damageMonitor =
-                new DamageSetup(around).watch(engine, core, successorFinder, startAgain);
-        loops = new Loops(clock, around.metrics(), wired.threads.agents(), wired.files().parts());
+                new DamageSetup(context).watch(engine, core, successorFinder, startAgain);
+        loops = new Loops(clock, context.metrics(), wired.threads.agents(), wired.files().parts());
         loops.start(engine, consensus, transport, wired.threads.sockets());
 
         localLeases =
@@ -109,7 +109,7 @@ public final class ConnectedMember {
                         engine.membership()::view,
                         transport,
                         new ForwardedPromotions(local, peers.dialer(), timeoutNanos, clock),
-                        new PromotionMetrics(around.metrics()),
+                        new PromotionMetrics(context.metrics()),
                         new ClusterOperations.Settings(config.cluster().isStrictReconfig(), clock));
         RemoteCluster askedOnce = new RemoteCluster(new PeerHttp(peers.dialer()));
         ClusterActions cluster =
@@ -130,10 +130,10 @@ public final class ConnectedMember {
                                                 other.peerUrls(), Upgrades.ASK_NANOS),
                                 threads.background(),
                                 log));
-        services = core.services(around, engine, cluster, threads, wired.passwords, wired.random);
+        services = core.services(context, engine, cluster, threads, wired.passwords, wired.random);
 
-        new MemberMetrics(around.metrics()).obstacles(services.state());
-        periodic = new PeriodicTasks(around, engine, core.received(), services, remote);
+        new MemberMetrics(context.metrics()).obstacles(services.state());
+        periodic = new PeriodicTasks(context, engine, core.received(), services, remote);
         timers = periodic.timers(consensus, core.auth(), corruption);
         damageMonitor.accept(timers);
         SlowReadLog slowReads =

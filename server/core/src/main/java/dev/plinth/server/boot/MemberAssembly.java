@@ -27,7 +27,7 @@ import java.util.function.UnaryOperator;
  * is the first half, in which nothing runs yet; {@link ConnectedMember} is the second.
  */
 public final class MemberAssembly {
-    final MemberContext around;
+    final MemberContext context;
     final MemberThreads threads;
     final SecureRandom random;
     final Passwords passwords;
@@ -40,7 +40,7 @@ public final class MemberAssembly {
      * @param removal runs when the cluster has removed the member
      */
     public MemberAssembly(
-            MemberContext around,
+            MemberContext context,
             StorePolicy policy,
             Engine opened,
             MemberThreads threads,
@@ -48,14 +48,14 @@ public final class MemberAssembly {
             RunningParts parts,
             Runnable removal)
             throws StartException {
-        this.around = around;
+        this.context = context;
         this.threads = threads;
         this.random = random;
-        long cost = around.config().auth().bcryptCost();
+        long cost = context.config().auth().bcryptCost();
         passwords = policy.newPasswords(cost, random, threads.passwords());
         core =
                 MemberCore.wire(
-                        around,
+                        context,
                         policy,
                         opened,
                         Runtime.getRuntime().maxMemory(),
@@ -65,7 +65,7 @@ public final class MemberAssembly {
                         removal);
         // Raft deletes entries that it no longer needs. The other parts would keep all of them.
         engine = opened.withoutEntries();
-        files = OpenedMember.of(around, engine, core, parts);
+        files = OpenedMember.of(context, engine, core, parts);
     }
 
     public Engine engine() {
@@ -95,7 +95,7 @@ public final class MemberAssembly {
         tellMetrics();
         LocalMember member = core.consensus().member();
         String clusterVersion = member.clusterVersion();
-        around.log()
+        context.log()
                 .info(
                         "starting etcd server",
                         "local-member-id",
@@ -111,14 +111,14 @@ public final class MemberAssembly {
 
     private void tellMetrics() {
         Consensus consensus = core.consensus();
-        MemberMetrics sources = new MemberMetrics(around.metrics());
+        MemberMetrics sources = new MemberMetrics(context.metrics());
         sources.log(engine.found().log(), consensus::logMemoryBytes);
         sources.database(engine.backend(), engine.store(), core.quota());
-        sources.disks(around.dir().snap(), around.dir().wal());
+        sources.disks(context.dir().snap(), context.dir().wal());
         sources.consensus(consensus);
         LocalMember local = consensus.member();
         sources.member(local, () -> local.leaderId() == local.memberId());
-        sources.replica(() -> around.config().steward().isReplica() && local.isLearner());
+        sources.replica(() -> context.config().steward().isReplica() && local.isLearner());
     }
 
     /**
@@ -126,7 +126,7 @@ public final class MemberAssembly {
      * request that needs the log can succeed then.
      */
     public DiskWatchdog watchdog() {
-        long limitNanos = around.config().raft().requestTimeoutNanos();
+        long limitNanos = context.config().raft().requestTimeoutNanos();
         EntryLog entryLog = engine.found().log();
         return () -> {
             long runningNanos =
@@ -134,7 +134,7 @@ public final class MemberAssembly {
             return runningNanos < limitNanos
                     ? null
                     : "the log's sync on %s has been running for %s"
-                            .formatted(around.dir().wal(), GoDuration.format(runningNanos));
+                            .formatted(context.dir().wal(), GoDuration.format(runningNanos));
         };
     }
 }

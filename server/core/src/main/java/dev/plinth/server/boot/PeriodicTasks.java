@@ -54,17 +54,17 @@ final class PeriodicTasks {
     private final RemoteCluster remote;
 
     PeriodicTasks(
-            MemberContext around,
+            MemberContext context,
             Engine engine,
             ReceivedSnapshots received,
             ServiceContext services,
             RemoteCluster remote) {
-        this.config = around.config();
-        this.log = around.log();
-        this.metrics = around.metrics();
-        this.clock = around.clock();
-        this.disk = around.disk();
-        this.dir = around.dir();
+        this.config = context.config();
+        this.log = context.log();
+        this.metrics = context.metrics();
+        this.clock = context.clock();
+        this.disk = context.disk();
+        this.dir = context.dir();
         this.engine = engine;
         this.received = received;
         this.services = services;

@@ -80,7 +80,7 @@ final class ProcessAssembly {
     /** How long an inherited socket waits for its listener. */
     private static final long UNCLAIMED_SECONDS = 30;
 
-    private final MemberContext around;
+    private final MemberContext context;
     private final ServerConfig config;
     private final Log log;
     private final Metrics metrics;
@@ -95,21 +95,21 @@ final class ProcessAssembly {
     private final SecureRandom random = new SecureRandom();
 
     ProcessAssembly(
-            MemberContext around,
+            MemberContext context,
             Lifecycle lifecycle,
             RunningParts parts,
             SocketLoops sockets,
             BoundPorts ports,
             PeerPort peerPort,
             Extensions extensions) {
-        this.config = around.config();
-        this.log = around.log();
-        this.metrics = around.metrics();
-        this.clock = around.clock();
+        this.config = context.config();
+        this.log = context.log();
+        this.metrics = context.metrics();
+        this.clock = context.clock();
 
         this.lifecycle = lifecycle;
         this.parts = parts;
-        this.around = around;
+        this.context = context;
         this.sockets = sockets;
         this.ports = ports;
         this.peerPort = peerPort;
@@ -128,7 +128,7 @@ final class ProcessAssembly {
                         sockets.group());
         MemberAssembly wired =
                 new MemberAssembly(
-                        around,
+                        context,
                         StorePolicy.MAIN,
                         opened,
                         threads,

@@ -116,10 +116,10 @@ final class ScratchMember {
                         .open(dir, new NewCluster(config).founded(), host.parts());
         // Agreeing on it would take a few turns of a timer.
         engine.membership().setClusterVersion(config.compat().minor().concat(".0"), false);
-        MemberContext around =
+        MemberContext context =
                 new MemberContext(config, dir, host.disk(), host.clock(), metrics, host.log());
         return new MemberAssembly(
-                around, StorePolicy.MAIN, engine, host.threads(), random, host.parts(), () -> {});
+                context, StorePolicy.MAIN, engine, host.threads(), random, host.parts(), () -> {});
     }
 
     private NettyPeerTransport transport(MemberAssembly wired, PeerDialer dialer) {

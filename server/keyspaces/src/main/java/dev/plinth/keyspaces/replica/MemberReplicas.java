@@ -335,17 +335,17 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         // A replica that has never heard from its group must not become an empty keyspace.
         boolean isForced = isMarked && hasEntries(dir);
         ServerConfig config = main.config().forKeyspace(place, keyspace.quotaBytes(), isForced);
-        MemberContext around =
+        MemberContext context =
                 new MemberContext(
                         config, dir, life.disk(), main.clock(), new Metrics(), life.log());
         Engine engine =
                 new EngineOpener(
                                 config,
                                 shared.engines().options(),
-                                around.disk(),
-                                around.clock(),
-                                new LogMetrics(around.metrics()),
-                                around.log())
+                                context.disk(),
+                                context.clock(),
+                                new LogMetrics(context.metrics()),
+                                context.log())
                         .open(dir, null, parts);
         WalMetadata owner = engine.found().metadata();
         if (!owner.equals(new WalMetadata(id, keyspace.clusterId()))) {
@@ -366,7 +366,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         }
         KeyspacePolicy policy =
                 new KeyspacePolicy(keyspace.clusterId(), shared.engines().join(engine, dir, parts));
-        return new RunningReplica(shared, watchdog, keyspace, around, policy, engine, life, parts);
+        return new RunningReplica(shared, watchdog, keyspace, context, policy, engine, life, parts);
     }
 
     private boolean hasEntries(DataDir dir) throws IOException, StartException {

@@ -102,7 +102,7 @@ final class RunningReplica implements Replica {
             ReplicaContext shared,
             SharedWatchdog disk,
             Keyspace keyspace,
-            MemberContext around,
+            MemberContext context,
             StorePolicy policy,
             Engine engine,
             ReplicaLifecycle life,
@@ -113,18 +113,18 @@ final class RunningReplica implements Replica {
         advertised = shared.main().config().cluster().advertiseClient();
         listening = shared.main().config().listeners().client();
         isActive = keyspace.state() == Keyspace.State.ACTIVE;
-        extensions = extensions(shared.extensions(), around);
+        extensions = extensions(shared.extensions(), context);
         MemberExtension features = shared.features().apply(new Host(keyspace.name()));
         if (features != null) {
             extensions.add(features);
         }
-        MemberThreads threads = shared.threads().open(parts, life::agentFailed, around.log());
+        MemberThreads threads = shared.threads().open(parts, life::agentFailed, context.log());
         BackendSlot backend = engine.backend();
         // Stops before the tasks, because an interrupt does not end this one.
         parts.onClose("defragmentation", () -> backend.get().stopDefragmentation());
         MemberAssembly wired =
                 new MemberAssembly(
-                        around,
+                        context,
                         policy,
                         engine,
                         threads,
@@ -140,7 +140,7 @@ final class RunningReplica implements Replica {
             each.opened(opened);
         }
 
-        settings = new GroupSettings(consensus.member(), around, shared::version, this::announced);
+        settings = new GroupSettings(consensus.member(), context, shared::version, this::announced);
         AgentRunner.Driver publisher = threads.agents().drive(settings, AgentRunner.Work.UPKEEP);
         settings.wakeWith(publisher::wake);
         settings.publish(ClientUrls.of(keyspace.address(), advertised, listening));
@@ -148,7 +148,7 @@ final class RunningReplica implements Replica {
         opened.membership().onChange(this::changed);
         startFiller(threads.agents());
 
-        network = shared.network().attach(around, wired.engine(), wired.core(), parts);
+        network = shared.network().attach(context, wired.engine(), wired.core(), parts);
         transport = network.transport();
         member =
                 wired.connect(
@@ -175,7 +175,7 @@ final class RunningReplica implements Replica {
             each.start(host);
         }
         startTimers(threads.agents());
-        if (around.config().raft().advancesInitialTicks()) {
+        if (context.config().raft().advancesInitialTicks()) {
             consensus.shortenFirstElection();
         }
         consensus.begin();
@@ -187,12 +187,12 @@ final class RunningReplica implements Replica {
     }
 
     private static List<MemberExtension> extensions(
-            List<ExtensionProvider> providers, MemberContext around) throws StartException {
+            List<ExtensionProvider> providers, MemberContext context) throws StartException {
         List<MemberExtension> made = new ArrayList<>();
         for (ExtensionProvider provider : providers) {
             try {
                 MemberExtension extension =
-                        provider.create(around.config(), null, around.clock(), around.log());
+                        provider.create(context.config(), null, context.clock(), context.log());
                 if (extension != null) {
                     made.add(extension);
                 }

@@ -32,13 +32,13 @@ public final class DamageSetup {
     private final Metrics metrics;
     private final Log log;
 
-    public DamageSetup(MemberContext around) {
-        this.config = around.config();
-        this.disk = around.disk();
-        this.dir = around.dir();
-        this.clock = around.clock();
-        this.metrics = around.metrics();
-        this.log = around.log();
+    public DamageSetup(MemberContext context) {
+        this.config = context.config();
+        this.disk = context.disk();
+        this.dir = context.dir();
+        this.clock = context.clock();
+        this.metrics = context.metrics();
+        this.log = context.log();
     }
 
     /** Creates the tasks of every member. Call this before its loops start. */

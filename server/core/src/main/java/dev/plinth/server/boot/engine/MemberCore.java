@@ -89,7 +89,7 @@ public record MemberCore(
      * @param removal runs when this member was removed from the cluster
      */
     public static MemberCore wire(
-            MemberContext around,
+            MemberContext context,
             StorePolicy policy,
             Engine engine,
             long heapBytes,
@@ -98,24 +98,24 @@ public record MemberCore(
             Executor transfers,
             Runnable removal)
             throws StartException {
-        DataDir dir = around.dir();
-        ServerConfig config = around.config();
-        Log log = around.log();
-        Clock clock = around.clock();
+        DataDir dir = context.dir();
+        ServerConfig config = context.config();
+        Log log = context.log();
+        Clock clock = context.clock();
         BackendSlot backend = engine.backend();
         BackendQuota quota =
                 new BackendQuota(config.storage().quotaBytes(), () -> backend.get().sizeBytes());
         StorageVersionMonitor storageVersion =
                 new StorageVersionMonitor(backend, engine.membership(), config.compat(), log);
-        AuthStore auth = authStore(engine, around, policy, random, passwords);
+        AuthStore auth = authStore(engine, context, policy, random, passwords);
         ReceivedSnapshots received =
                 new ReceivedSnapshots(
-                        around.disk(), dir.snap(), log, around.metrics(), around.clock());
+                        context.disk(), dir.snap(), log, context.metrics(), context.clock());
         StoreQuotas quotas = engine.opener().quotas();
         received.limitBy(quotas::disk);
         ApplyRecorder recorder =
                 new ApplyRecorder(
-                        around.metrics(), clock, config.requests().warningApplyNanos(), log);
+                        context.metrics(), clock, config.requests().warningApplyNanos(), log);
         V2Data v2 = new V2Data(config.storage().v2Deprecation(), log);
         SnapshotInstaller installer =
                 checkedAndCounted(
@@ -134,26 +134,26 @@ public record MemberCore(
                                 transfers,
                                 log),
                         v2,
-                        around.metrics());
+                        context.metrics());
         Consensus.Parts parts =
                 new Consensus.Parts(
                         engine.membership(),
                         backend.get(),
                         engine.found().log(),
                         new SnapFiles(
-                                around.disk(),
+                                context.disk(),
                                 dir.snap(),
                                 WalFiles.form(engine.version().current()),
                                 clock,
-                                around.metrics()),
+                                context.metrics()),
                         installer,
                         storageVersion::current);
         MemberHooks hooks =
                 new MemberHooks(
                         engine,
                         storageVersion,
-                        new ClusterVersionMetric(around.metrics(), engine.membership()),
-                        around,
+                        new ClusterVersionMetric(context.metrics(), engine.membership()),
+                        context,
                         removal);
         LongSupplier logBytesMax = () -> quotas.disk().logBytesMax(quota.limitBytes());
         if (engine.opener().options().wal().isElastic()
@@ -163,7 +163,7 @@ public record MemberCore(
         Consensus consensus =
                 consensus(
                         engine,
-                        around,
+                        context,
                         policy,
                         parts,
                         hooks,
@@ -173,7 +173,7 @@ public record MemberCore(
         if (config.raft().catchesUpFromDisk()) {
             consensus.catchUpFrom(
                     new TieredStorage.Files(
-                            index -> new LogCursor(around.disk(), dir.wal(), index), transfers));
+                            index -> new LogCursor(context.disk(), dir.wal(), index), transfers));
         }
         // Since 3.6, etcd shows the root role with permission for everything.
         MemberVersion version = engine.version();
@@ -193,7 +193,7 @@ public record MemberCore(
                         clock,
                         recorder);
         applier.showLeasesIf(consensus.member()::showsLeasesOfKeys);
-        around.metrics()
+        context.metrics()
                 .formerCounter(
                         "etcd_debugging_mvcc_range_total",
                         "Total number of ranges seen by this member.",
@@ -214,15 +214,15 @@ public record MemberCore(
 
     /** Collects what the services for clients need. */
     public ServiceContext services(
-            MemberContext around,
+            MemberContext context,
             Engine engine,
             ClusterActions cluster,
             CallThreads threads,
             Passwords passwords,
             RandomGenerator random) {
-        ServerConfig config = around.config();
+        ServerConfig config = context.config();
         ServerConfig.Requests requests = config.requests();
-        Clock clock = around.clock();
+        Clock clock = context.clock();
         MemoryPlan plan = MemoryPlan.ofProcess();
         StoreQuotas quotas = engine.opener().quotas();
         MemoryBudget memory =
@@ -246,7 +246,7 @@ public record MemberCore(
                         requests.watchProgressNanos(),
                         config.raft().electionMillis() * MILLI,
                         config.raft().requestTimeoutNanos());
-        new MemoryMetrics(around.metrics())
+        new MemoryMetrics(context.metrics())
                 .register(memory, stored, consensus::droppedForwardedWrites);
         memory.countSecondsOn(threads.timer());
         return new ServiceContext(
@@ -267,15 +267,15 @@ public record MemberCore(
                 memory,
                 new Measurements(
                         clock,
-                        around.metrics(),
+                        context.metrics(),
                         recorder,
                         new SlowCalls(
                                 clock,
                                 requests.warningUnaryNanos(),
-                                around.metrics(),
-                                around.log()),
-                        new CallObservers(call -> Callers.userOf(auth, call), around.log()),
-                        around.log()),
+                                context.metrics(),
+                                context.log()),
+                        new CallObservers(call -> Callers.userOf(auth, call), context.log()),
+                        context.log()),
                 passwords,
                 random);
     }
@@ -313,13 +313,13 @@ public record MemberCore(
 
     private static AuthStore authStore(
             Engine engine,
-            MemberContext around,
+            MemberContext context,
             StorePolicy policy,
             RandomGenerator random,
             Passwords passwords)
             throws StartException {
-        ServerConfig config = around.config();
-        Clock clock = around.clock();
+        ServerConfig config = context.config();
+        Clock clock = context.clock();
         long ttlNanos = config.auth().tokenNanos();
         return new AuthStore(
                 engine.backend().get(),
@@ -328,13 +328,13 @@ public record MemberCore(
                         policy,
                         () -> new SimpleTokens(ttlNanos, clock, random),
                         clock,
-                        around.log()),
+                        context.log()),
                 passwords);
     }
 
     private static Consensus consensus(
             Engine engine,
-            MemberContext around,
+            MemberContext context,
             StorePolicy policy,
             Consensus.Parts parts,
             MemberHooks hooks,
@@ -342,7 +342,7 @@ public record MemberCore(
             LongSupplier fileBytesMax,
             RandomGenerator random)
             throws StartException {
-        ServerConfig config = around.config();
+        ServerConfig config = context.config();
         ServerConfig.Raft raft = config.raft();
         OpenedLog found = engine.found();
         StoreQuotas quotas = engine.opener().quotas();
@@ -377,7 +377,7 @@ public record MemberCore(
                             engine.peers()),
                     parts,
                     hooks,
-                    new Consensus.Surroundings(around.clock(), random, around.log()));
+                    new Consensus.Surroundings(context.clock(), random, context.log()));
         } catch (RaftException e) {
             throw new StartException("raft: " + e.getMessage(), e);
         }

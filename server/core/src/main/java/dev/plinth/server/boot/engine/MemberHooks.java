@@ -34,13 +34,13 @@ final class MemberHooks implements Consensus.Hooks {
             Engine engine,
             StorageVersionMonitor storageVersion,
             ClusterVersionMetric clusterVersion,
-            MemberContext around,
+            MemberContext context,
             Runnable removal) {
-        Metrics metrics = around.metrics();
+        Metrics metrics = context.metrics();
         this.clusterVersion = clusterVersion;
         this.lessor = engine.lessor();
         this.version = engine.version();
-        this.formerVersion = new FormerVersion(around.disk(), around.dir(), around.log());
+        this.formerVersion = new FormerVersion(context.disk(), context.dir(), context.log());
         this.storageVersion = storageVersion;
         this.leaderChanges =
                 metrics.counter(
@@ -51,8 +51,8 @@ final class MemberHooks implements Consensus.Hooks {
                         "etcd_server_heartbeat_send_failures_total",
                         "The total number of leader heartbeat send failures (likely overloaded from"
                                 + " slow disk).");
-        this.clock = around.clock();
-        this.log = around.log();
+        this.clock = context.clock();
+        this.log = context.log();
         this.removal = removal;
     }
 
