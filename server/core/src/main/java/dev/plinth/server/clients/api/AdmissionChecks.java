@@ -21,7 +21,7 @@ import dev.plinth.server.state.result.RefusedException;
 
 /**
  * The steps of {@link Admission} that refuse a call, by throwing. None of them waits or takes
- * anything that must be released. A rule that needs no state belongs into {@link RequestValidator}.
+ * anything that must be released. A rule that needs no state belongs in {@link RequestValidator}.
  * Any thread.
  */
 final class AdmissionChecks {

@@ -193,28 +193,25 @@ final class AuthService {
     /** Runs a step on the password threads. Rejects the call if too many steps are waiting. */
     private void slowly(UnaryCall call, SlowStep step) {
         try {
-            call.permit()
-                    .runOn(
-                            slow,
-                            () -> {
-                                if (call.permit().isAbandoned()) {
-                                    // Otherwise, a retry would wait for the passwords of all
-                                    // earlier
-                                    // attempts.
-                                    call.fail(Status.CANCELLED);
-                                    return;
-                                }
-                                try {
-                                    step.run();
-                                } catch (RefusedException refused) {
-                                    call.refuse(refused);
-                                } catch (RuntimeException | Error fault) {
-                                    // On these threads, no one else would end the call.
-                                    call.failWith(fault);
-                                }
-                            });
+            call.permit().runOn(slow, () -> runUnlessAbandoned(call, step));
         } catch (RejectedExecutionException _) {
             call.refuse(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
+        }
+    }
+
+    private static void runUnlessAbandoned(UnaryCall call, SlowStep step) {
+        if (call.permit().isAbandoned()) {
+            // Otherwise, a retry would wait for the passwords of all earlier attempts.
+            call.fail(Status.CANCELLED);
+            return;
+        }
+        try {
+            step.run();
+        } catch (RefusedException refused) {
+            call.refuse(refused);
+        } catch (RuntimeException | Error fault) {
+            // On these threads, no one else would end the call.
+            call.failWith(fault);
         }
     }
 

@@ -168,10 +168,9 @@ final class LeaseService {
     private void keysArrived(
             long id, @Nullable LeaseTimeToLive found, Caller caller, LeaseQuery query) {
         KeysSize size = sizeOf(found);
+        Permit permit = query.unary.permit();
         // Now, because the keys must not wait for a turn without being counted.
-        if (query.unary
-                .permit()
-                .reserveOrWait(listedBytes(size, 2), () -> askForKeys(id, caller, query))) {
+        if (permit.reserveOrWait(listedBytes(size, 2), () -> askForKeys(id, caller, query))) {
             query.inTurn(
                     cost(size.count(), size.bytes()),
                     () -> respondWithKeys(id, found, size, caller, query));
@@ -185,9 +184,8 @@ final class LeaseService {
             KeysSize size,
             Caller caller,
             LeaseQuery query) {
-        if (query.unary
-                .permit()
-                .reserveOrWait(listedBytes(size, 1), () -> askForKeys(id, caller, query))) {
+        Permit permit = query.unary.permit();
+        if (permit.reserveOrWait(listedBytes(size, 1), () -> askForKeys(id, caller, query))) {
             respond(id, found, query.unary);
         }
     }

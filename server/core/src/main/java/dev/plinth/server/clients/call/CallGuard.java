@@ -99,8 +99,7 @@ public final class CallGuard {
             case MvccException refused -> ErrorMapping.status(MvccRefusals.refusal(refused));
             case StatusRuntimeException known -> known.getStatus();
             // A rejection means that the store has stopped. Only the password pool rejects work
-            // when
-            // it is full, and its caller handles that.
+            // when it is full, and its caller handles that.
             case DatabaseException.NotOpen _, RejectedExecutionException _ ->
                     ErrorMapping.status(RefusedException.of(EtcdError.STOPPED));
             // The log has a line for the page already, however many calls fail.

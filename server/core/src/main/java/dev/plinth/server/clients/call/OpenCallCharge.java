@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What one call counts against a {@link CallQuota}. It is charged before the method starts, and the
- * call's {@link Permit} releases it. For the call's loop, except for that.
+ * call's {@link Permit} releases it, on any thread. All else runs on the call's loop.
  */
 public final class OpenCallCharge implements Runnable {
     private static final long CALL_BYTES = 6 << 10;
@@ -123,7 +123,7 @@ public final class OpenCallCharge implements Runnable {
         chargedBytes = 0;
     }
 
-    /** A call that its method has refused is open until the client has got that. */
+    /** The listener of a call that was refused at its start. It is charged until it ends. */
     private final class Refused implements Call.Listener {
         @Override
         public void message(byte[] array, int offset, int length) {}

@@ -15,9 +15,9 @@ final class OverQuotaCall implements Call.Listener {
     private final Call call;
     private final Call.Handler handler;
     private final ExemptRequests exempt;
-    private final ReservedCapacity room;
+    private final ReservedCapacity capacity;
     private final Status refusal;
-    private ReservedCapacity.@Nullable Slot place;
+    private ReservedCapacity.@Nullable Slot slot;
     private byte @Nullable [] request;
     private Call.Listener inner = Call.Listener.NONE;
 
@@ -25,18 +25,18 @@ final class OverQuotaCall implements Call.Listener {
             Call call,
             Call.Handler handler,
             ExemptRequests exempt,
-            ReservedCapacity room,
+            ReservedCapacity capacity,
             Status refusal) {
         this.call = call;
         this.handler = handler;
         this.exempt = exempt;
-        this.room = room;
+        this.capacity = capacity;
         this.refusal = refusal;
     }
 
     Call.Listener start(long bytes) {
-        place = room.enter(bytes, () -> call.later(this::refuse));
-        if (place == null) {
+        slot = capacity.enter(bytes, () -> call.later(this::refuse));
+        if (slot == null) {
             call.close(refusal);
         } else {
             // Two, to notice a client that violates the protocol by sending a second one.
@@ -46,16 +46,16 @@ final class OverQuotaCall implements Call.Listener {
     }
 
     private void refuse() {
-        if (place != null) {
+        if (slot != null) {
             leave();
             call.close(refusal);
         }
     }
 
     private void leave() {
-        if (place != null) {
-            room.leave(place);
-            place = null;
+        if (slot != null) {
+            capacity.leave(slot);
+            slot = null;
         }
     }
 
@@ -64,7 +64,7 @@ final class OverQuotaCall implements Call.Listener {
         if (length > ExemptRequests.BYTES_MAX) {
             refuse();
         }
-        return place == null ? Call.Memory.AWAITED : Call.Memory.UNRESERVED;
+        return slot == null ? Call.Memory.AWAITED : Call.Memory.UNRESERVED;
     }
 
     @Override
@@ -80,15 +80,16 @@ final class OverQuotaCall implements Call.Listener {
     @Override
     public void halfClosed() {
         byte[] bytes = request;
-        if (bytes == null || place == null || !room.keep(place)) {
+        if (bytes == null || slot == null || !capacity.keep(slot)) {
             refuse();
             return;
         }
         inner = handler.start(call);
         if (inner instanceof RequestReader reader) {
-            ReservedCapacity.Slot kept = place;
-            place = null;
-            reader.permit().holdOpenCall(() -> room.leave(kept));
+            // From now on the permit frees the slot, since a pin may keep it beyond the call.
+            ReservedCapacity.Slot kept = slot;
+            slot = null;
+            reader.permit().holdOpenCall(() -> capacity.leave(kept));
         }
         byte[] array = inner.arrayFor(bytes.length);
         int offset = inner.offsetFor(bytes.length);

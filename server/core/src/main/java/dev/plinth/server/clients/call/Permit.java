@@ -40,10 +40,10 @@ import org.jspecify.annotations.Nullable;
  * the call is refused or resumed later. It gives up its turn before it waits for memory or for its
  * client, since those who have the memory may need that turn.
  *
- * <p>Any thread may close, pin and unpin; one at a time acquires. Closing first sets a mark and
- * then looks what is held, whereas acquiring first stores and then looks at the mark, so one of the
- * two sees the other. Closing costs one atomic swap. A pin costs two atomic additions, or nothing
- * in a process without keyspaces. The permit is the call's job, which saves an object.
+ * <p>Any thread may close, pin and unpin, but only one at a time may acquire. Closing sets a mark
+ * and then reads what is held. Acquiring stores what it holds and then reads the mark. So at least
+ * one of the two sees the other. Closing costs one atomic swap. A pin costs two atomic additions,
+ * or nothing in a process without keyspaces. The permit is the call's job, which saves an object.
  */
 public final class Permit extends Job implements ResponseCharging.Memory {
     /** The code that serves the call. */
@@ -328,7 +328,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         });
     }
 
-    /** Whether the call may be waiting for a turn or a rate limit. */
+    /** Whether the call may be waiting for a turn or a rate limit. A proposed one is not. */
     boolean isSuspended() {
         return isSuspended && !proposalHasTurn;
     }
@@ -512,8 +512,8 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * proposal, and so keep retries out after the election.
      *
      * @param requestBytes what the call keeps of its request outside of the entry
-     * @param takesTurn whether the turn lasts until the response or the failure, also if the call
-     *     ends before. The log has the work with it in any case
+     * @param takesTurn whether the proposal keeps the call's turn until it is applied or has
+     *     failed. Cancelling the call then frees no turn, because it saves the log no work
      */
     public void beginProposal(int requestBytes, boolean takesTurn) {
         proposalHasTurn = takesTurn;
