@@ -48,6 +48,8 @@ public final class HandOver {
     /** For tests: replaces the limit of the new process's start, in milliseconds. */
     private static final String START_LIMIT_PROPERTY = "plinth.take-over.start-limit";
 
+    private static final Duration WAIT_STEP = Duration.ofMillis(100);
+
     /** How long a failed process may take to end. */
     private static final Duration END_LIMIT = Duration.ofSeconds(30);
 
@@ -333,23 +335,29 @@ public final class HandOver {
      * crash: the next member waits for the lock of the database before it uses a file.
      */
     private void awaitStart(Successor next) throws IOException {
-        next.link().limitWaits(next.limit());
-        try {
-            next.link().receive().require(TakeOverConnection.STARTED);
-        } catch (SocketTimeoutException e) {
-            String late = "it has not started within " + GoDuration.format(next.limit().toNanos());
-            if (next.process().kill()) {
-                throw new IOException(late + ", and was killed", e);
+        // In short steps, so that a pause of this process does not use up the limit. After one, the
+        // new process may have served for long, and its message may not have been read yet.
+        next.link().limitWaits(WAIT_STEP);
+        for (Duration left = next.limit(); left.isPositive(); left = left.minus(WAIT_STEP)) {
+            try {
+                next.link().receive().require(TakeOverConnection.STARTED);
+                return;
+            } catch (SocketTimeoutException _) {
+                // It may have time left.
             }
-            log.warn(
-                    "hand-over: may not kill the new process; nobody serves until it starts or ends",
-                    "new-pid",
-                    next.process().pid(),
-                    "error",
-                    late);
-            next.link().limitWaits(Polling.FOR_EVER);
-            next.link().receive().require(TakeOverConnection.STARTED);
         }
+        String late = "it has not started within " + GoDuration.format(next.limit().toNanos());
+        if (next.process().kill()) {
+            throw new IOException(late + ", and was killed");
+        }
+        log.warn(
+                "hand-over: may not kill the new process; nobody serves until it starts or ends",
+                "new-pid",
+                next.process().pid(),
+                "error",
+                late);
+        next.link().limitWaits(Polling.FOR_EVER);
+        next.link().receive().require(TakeOverConnection.STARTED);
     }
 
     /** A write path that a flag has set must not outlast that flag. */
