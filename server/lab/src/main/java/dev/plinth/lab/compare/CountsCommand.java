@@ -71,8 +71,9 @@ final class CountsCommand extends PeerMeasurement {
 
                                 Copies are the bytes of a value that Java code copies in bulk, also in libraries, until the value
                                 is in a page. Those of the kernel and of TLS's native code do not count. Objects are all that the
-                                JVM allocates with the optimizing compiler off; its escape analysis would remove some. A context
-                                switch is voluntary if the thread waits; a busy machine adds mostly others.
+                                JVM allocates with the optimizing compiler off; its escape analysis would remove some. Those that
+                                explain slow calls do not count, because their number depends on the machine. A context switch
+                                is voluntary if the thread waits; a busy machine adds mostly others.
 
                                 Exits with 1 if a count of the last peer is above its limit.
 

@@ -32,7 +32,7 @@ public final class Counters implements AutoCloseable {
     private static final List<Class<?>> AGENT =
             List.of(CountingAgent.class, CopyCalls.class, CopyCounter.class, CallSites.class);
 
-    private static final String ONLY_ONCE = "preparing code";
+    private static final String NOT_COUNTED = "not counted";
 
     private final Path folder;
 
@@ -103,7 +103,10 @@ public final class Counters implements AutoCloseable {
         var _ = request(pid, CountingAgent.END_RECORDING);
     }
 
-    /** The recorded objects of each time span, except for those of counting and class loading. */
+    /**
+     * The recorded objects of each time span, except for those of counting, of class loading and of
+     * the examination of slow calls.
+     */
     public Map<Span, Tally> objects(long pid, Span... spans) throws IOException {
         Map<Span, Tally> objects = new HashMap<>();
         for (Span span : spans) {
@@ -121,7 +124,7 @@ public final class Counters implements AutoCloseable {
                     String site = sites.computeIfAbsent(event.getStackTrace(), Counters::site);
                     String line = site + ": " + name(event.getClass("objectClass"));
                     objects.forEach((span, tally) -> {
-                        if (!site.equals(ONLY_ONCE) && span.contains(event.getStartTime())) {
+                        if (!site.equals(NOT_COUNTED) && span.contains(event.getStartTime())) {
                             tally.bySite().merge(line, 1.0, Double::sum);
                         }
                     });
@@ -143,8 +146,8 @@ public final class Counters implements AutoCloseable {
                         .map(RecordedFrame::getMethod)
                         .map(method -> method.getType().getName() + "." + method.getName())
                         .toList();
-        return methods.stream().anyMatch(Counters::preparesCode)
-                ? ONLY_ONCE
+        return methods.stream().anyMatch(method -> preparesCode(method) || examinesSlowCall(method))
+                ? NOT_COUNTED
                 : CallSites.of(methods);
     }
 
@@ -155,6 +158,11 @@ public final class Counters implements AutoCloseable {
                 || method.startsWith("java.lang.invoke.MethodHandleNatives.")
                 || method.startsWith("sun.instrument.")
                 || method.startsWith(CopyCalls.class.getName());
+    }
+
+    /** The busier the machine is, the more calls are slow, and the more each examination finds. */
+    private static boolean examinesSlowCall(String method) {
+        return method.startsWith("dev.plinth.server.diagnostics.latency.");
     }
 
     /** The name of a class as in source code, without its package. */

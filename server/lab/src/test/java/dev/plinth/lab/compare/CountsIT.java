@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Guards the work of a put. A failure lists the sites; lower a limit when a change allows it. */
 @Tag("gate")
 class CountsIT {
-    private static final String LIMITS = "--max-copies=12 --max-objects=66 --max-switches=25";
+    private static final String LIMITS = "--max-copies=12 --max-objects=62 --max-switches=25";
 
     @TempDir Path dir;
 
