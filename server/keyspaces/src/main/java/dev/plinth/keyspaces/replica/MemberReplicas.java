@@ -33,6 +33,7 @@ import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.OpenedLog;
 import dev.plinth.server.state.storage.WalFiles;
 import dev.plinth.server.state.storage.WalMetadata;
+import dev.plinth.walio.SnapshotMarks;
 import dev.plinth.walio.WalObserver;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.LostPages;
@@ -256,9 +257,12 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
             DataDir dir =
                     new DataDir(disk, data, folders.separateLog(keyspace, replicaId), main.log());
             requireLogAndSnap(disk, dir);
-            // A replica that joins makes its database at its first start.
             if (dir.hasDatabase() && disk.status(dir.database()).sizeBytes() > 0) {
                 Database.open(disk, dir.database(), ONLY_META_PAGES).close();
+            } else if (SnapshotMarks.valid(disk, dir.wal()).stream()
+                    .anyMatch(mark -> mark.index() > 0)) {
+                // Only a whole log can make the database, as for a replica that has not joined yet.
+                throw new DamageException(dir.database() + " is missing or empty");
             }
         } catch (IOException | RuntimeException e) {
             throw DamageException.of("cannot open " + data + ": " + e.getMessage(), e);

@@ -27,8 +27,9 @@ public interface Replicas {
     OptionalLong storedId(Keyspace keyspace) throws StartException;
 
     /**
-     * Checks that a closed replica has a log, and that its database opens. It reads only a few
-     * pages, and changes nothing. {@code DamageException.isDamage} classifies a failure.
+     * Checks that a closed replica has a log, and that its database opens. It changes nothing, and
+     * reads only a few pages unless the database is missing. {@code DamageException.isDamage}
+     * classifies a failure.
      */
     void checkFiles(Keyspace keyspace, long replicaId) throws StartException;
 

@@ -318,7 +318,7 @@ class MemberReplicasTest {
     }
 
     @Test
-    void checkOfClosedFilesObjectsOnlyToADatabaseThatCannotBeOpened() throws Exception {
+    void checkOfClosedFilesObjectsToADatabaseThatCannotBeOpened() throws Exception {
         TestHost host = host("a");
         host.replicas.prepare(COPY, 1);
         host.replicas.checkFiles(COPY, 1);
@@ -328,6 +328,18 @@ class MemberReplicasTest {
         assertThatThrownBy(() -> host.replicas.checkFiles(SHOP, 1))
                 .isInstanceOf(DamageException.class)
                 .hasMessageContaining("shop.");
+    }
+
+    @Test
+    void checkOfClosedFilesNeedsTheDatabaseIfTheLogCannotRebuildIt() throws Exception {
+        TestHost host = host("a");
+        host.replicas.found(COPY, 1, save(found(host, SHOP)));
+        host.replicas.checkFiles(COPY, 1);
+        Files.delete(host.replicas.directory(COPY).resolve("member/snap/db"));
+        assertThatThrownBy(() -> host.replicas.checkFiles(COPY, 1))
+                .isInstanceOf(DamageException.class)
+                .hasMessageContaining("member/snap/db");
+        assertThatThrownBy(() -> host.open(COPY)).isInstanceOf(DamageException.class);
     }
 
     @Test
