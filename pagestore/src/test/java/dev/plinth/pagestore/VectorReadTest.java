@@ -167,13 +167,15 @@ class VectorReadTest {
         assertThat(found).isEqualTo(expected);
     }
 
+    static Stream<String> databasesWithRecordedFreePages() {
+        return databasesWithoutError()
+                .filter(name -> Vectors.json(name + ".json").getAsJsonObject().has("freePages"));
+    }
+
     @ParameterizedTest
-    @MethodSource("databasesWithoutError")
+    @MethodSource("databasesWithRecordedFreePages")
     void freePagesMatchTheRecordedOnes(String name) {
         JsonObject vector = Vectors.json(name + ".json").getAsJsonObject();
-        if (!vector.has("freePages")) {
-            return;
-        }
         Path path = Vectors.unpack(name, directory);
         try (Database database = Database.open(disk, path, READ_ONLY.withPreloadFreelist(true))) {
             List<String> ranges = new ArrayList<>();

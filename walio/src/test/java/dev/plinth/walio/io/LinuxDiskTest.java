@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.plinth.walio.image.MountedImage;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -35,12 +36,11 @@ class LinuxDiskTest {
     }
 
     private DiskFile create(String name) throws IOException {
-        return disk.open(
-                directory.resolve(name),
-                Disk.OWNER_FILE,
-                OpenFlag.READ,
-                OpenFlag.WRITE,
-                OpenFlag.CREATE);
+        return create(directory.resolve(name));
+    }
+
+    private DiskFile create(Path file) throws IOException {
+        return disk.open(file, Disk.OWNER_FILE, OpenFlag.READ, OpenFlag.WRITE, OpenFlag.CREATE);
     }
 
     private static String text(MemorySegment segment, long length) {
@@ -194,17 +194,23 @@ class LinuxDiskTest {
     }
 
     @Test
-    void onlyExt4IsMappedForOverwritingAndFaultsThereThrow() throws IOException {
-        try (DiskFile file = create("a")) {
+    void xfsIsNotMappedForOverwriting() throws IOException, InterruptedException {
+        try (MountedImage image = new MountedImage(directory, MountedImage.Kind.XFS);
+                DiskFile file = create(image.path().resolve("a"))) {
             file.pwrite(bytes("older"), 0);
-            if (!Files.getFileStore(directory).type().startsWith("ext")) {
-                assertThatThrownBy(() -> file.mapForOverwriting(BLOCK))
-                        .isInstanceOf(PosixException.class);
-                return;
-            }
+            assertThatThrownBy(() -> file.mapForOverwriting(BLOCK))
+                    .isInstanceOf(PosixException.class);
+        }
+    }
+
+    @Test
+    void ext4IsMappedForOverwritingAndFaultsThereThrow() throws IOException, InterruptedException {
+        try (MountedImage image = new MountedImage(directory, MountedImage.Kind.EXT4);
+                DiskFile file = create(image.path().resolve("a"))) {
+            file.pwrite(bytes("older"), 0);
             try (Mapping mapping = file.mapForOverwriting(4 * BLOCK)) {
                 mapping.segment().copyFrom(bytes("new"));
-                assertThat(Files.readString(directory.resolve("a"))).isEqualTo("newer");
+                assertThat(Files.readString(image.path().resolve("a"))).isEqualTo("newer");
                 MemorySegment missing = mapping.segment().asSlice(3 * BLOCK);
                 MemorySegment present = mapping.segment().asSlice(0, BLOCK);
                 assertThatThrownBy(() -> missing.copyFrom(present))

@@ -12,6 +12,12 @@ import org.junit.jupiter.api.Assumptions;
  * them is skipped with a message.
  */
 public final class Peers {
+    /**
+     * The system property that turns on the tests that need etcd 3.7. No script can download that
+     * version, so they run only on request.
+     */
+    public static final String WITH_37 = "plinth.etcd37";
+
     private static final String VARIABLE = "PLINTH_PEERS";
 
     private Peers() {}
@@ -36,6 +42,16 @@ public final class Peers {
         return Optional.ofNullable(System.getenv(VARIABLE))
                 .map(folder -> Path.of(folder, "v3.7", "bin", name))
                 .filter(Files::isExecutable);
+    }
+
+    /**
+     * The server of etcd 3.7, for a test that {@link #WITH_37} turns on. Fails if it is missing.
+     */
+    public static Path etcd37() {
+        return of37("etcd")
+                .orElseThrow(() ->
+                        new AssertionError(
+                                "-D%s needs $%s/v3.7/bin/etcd".formatted(WITH_37, VARIABLE)));
     }
 
     /** The Go tool. {@code $PLINTH_PEERS/gocode} next to it is a GOPATH with bbolt's source. */

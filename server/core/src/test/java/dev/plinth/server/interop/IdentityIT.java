@@ -32,13 +32,14 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Tests what clients and peers learn about their certificates. etcd 3.7 must agree, if it is there.
- */
+/** Tests what clients and peers learn about their certificates. */
 @Timeout(600)
 class IdentityIT {
+    private static final List<String> PLINTH = List.of(Launcher.program().toString(), "server");
+
     @TempDir Path dir;
     private TestAuthority authority;
     private int clientPort;
@@ -49,13 +50,6 @@ class IdentityIT {
     @BeforeEach
     void createAuthority() {
         authority = new TestAuthority(dir, "ours");
-    }
-
-    private static List<List<String>> programs() {
-        List<List<String>> programs = new ArrayList<>();
-        Peers.of37("etcd").ifPresent(etcd -> programs.add(List.of(etcd.toString())));
-        programs.add(List.of(Launcher.program().toString(), "server"));
-        return programs;
     }
 
     private ServerProcess start(List<String> program) {
@@ -88,47 +82,55 @@ class IdentityIT {
 
     @Test
     void aRefusedCertificateGetsTheAlertOfGo() throws Exception {
-        for (List<String> program : programs()) {
-            try (ServerProcess _ = start(program)) {
-                for (String version : List.of("TLSv1.2", "TLSv1.3")) {
-                    for (int port : new int[] {clientPort, peerPort}) {
-                        TestAuthority.Identity stranger =
-                                new TestAuthority(Files.createTempDirectory(dir, "other"), "theirs")
-                                        .issue("stranger", "member", "127.0.0.1");
-                        assertThat(
-                                        List.of(
-                                                alert(port, version, stranger),
-                                                alert(
-                                                        port,
-                                                        version,
-                                                        issue("member", leaf -> leaf.days(-9, -1))),
-                                                alert(
-                                                        port,
-                                                        version,
-                                                        issue("member", leaf -> leaf.days(1, 9))),
-                                                alert(
-                                                        port,
-                                                        version,
-                                                        issue(
-                                                                "member",
-                                                                leaf ->
-                                                                        leaf.purposes(
-                                                                                KeyPurposeId
-                                                                                        .id_kp_serverAuth))),
-                                                alert(port, version, null)))
-                                .as("%s %s", program, version)
-                                .containsExactly(
-                                        "unknown certificate authority",
-                                        "expired certificate",
-                                        "expired certificate",
-                                        "bad certificate",
-                                        version.endsWith("3")
-                                                ? "certificate required"
-                                                : "handshake failure");
-                    }
-                    assertThat(alert(peerPort, version, issue("other", _ -> {})))
-                            .isEqualTo("bad certificate");
+        checkAlerts(PLINTH);
+    }
+
+    @Test
+    @EnabledIfSystemProperty(named = Peers.WITH_37, matches = "true")
+    void etcd37SendsTheSameAlerts() throws Exception {
+        checkAlerts(List.of(Peers.etcd37().toString()));
+    }
+
+    private void checkAlerts(List<String> program) throws Exception {
+        try (ServerProcess _ = start(program)) {
+            for (String version : List.of("TLSv1.2", "TLSv1.3")) {
+                for (int port : new int[] {clientPort, peerPort}) {
+                    TestAuthority.Identity stranger =
+                            new TestAuthority(Files.createTempDirectory(dir, "other"), "theirs")
+                                    .issue("stranger", "member", "127.0.0.1");
+                    assertThat(
+                                    List.of(
+                                            alert(port, version, stranger),
+                                            alert(
+                                                    port,
+                                                    version,
+                                                    issue("member", leaf -> leaf.days(-9, -1))),
+                                            alert(
+                                                    port,
+                                                    version,
+                                                    issue("member", leaf -> leaf.days(1, 9))),
+                                            alert(
+                                                    port,
+                                                    version,
+                                                    issue(
+                                                            "member",
+                                                            leaf ->
+                                                                    leaf.purposes(
+                                                                            KeyPurposeId
+                                                                                    .id_kp_serverAuth))),
+                                            alert(port, version, null)))
+                            .as("%s %s", program, version)
+                            .containsExactly(
+                                    "unknown certificate authority",
+                                    "expired certificate",
+                                    "expired certificate",
+                                    "bad certificate",
+                                    version.endsWith("3")
+                                            ? "certificate required"
+                                            : "handshake failure");
                 }
+                assertThat(alert(peerPort, version, issue("other", _ -> {})))
+                        .isEqualTo("bad certificate");
             }
         }
     }
@@ -187,21 +189,29 @@ class IdentityIT {
     /** Health checks count "permission denied" as healthy. */
     @Test
     void aCertificateWithoutACommonNameIsAUserWithoutRights() {
+        checkNamelessUser(PLINTH);
+    }
+
+    @Test
+    @EnabledIfSystemProperty(named = Peers.WITH_37, matches = "true")
+    void etcd37TreatsACertificateWithoutACommonNameTheSameWay() {
+        checkNamelessUser(List.of(Peers.etcd37().toString()));
+    }
+
+    private void checkNamelessUser(List<String> program) {
         TestAuthority.Identity nameless = issue("", _ -> {});
-        for (List<String> program : programs()) {
-            try (ServerProcess _ = start(program)) {
-                ctl(nameless, "user add root:example").succeeded();
-                ctl(nameless, "auth enable").succeeded();
-                for (String command : List.of("get k", "put k v", "del k", "lock k")) {
-                    assertThat(ctl(nameless, command).stderr())
-                            .as("%s %s", program, command)
-                            .endsWith("permission denied\n");
-                }
-                assertThat(ctl(nameless, "user list").stderr()).endsWith("user name is empty\n");
-                ctl(nameless, "member list").succeeded();
-                ctl(nameless, "lease grant 60").succeeded();
-                ctl(nameless, "--user=root:example put k v").succeeded();
+        try (ServerProcess _ = start(program)) {
+            ctl(nameless, "user add root:example").succeeded();
+            ctl(nameless, "auth enable").succeeded();
+            for (String command : List.of("get k", "put k v", "del k", "lock k")) {
+                assertThat(ctl(nameless, command).stderr())
+                        .as("%s %s", program, command)
+                        .endsWith("permission denied\n");
             }
+            assertThat(ctl(nameless, "user list").stderr()).endsWith("user name is empty\n");
+            ctl(nameless, "member list").succeeded();
+            ctl(nameless, "lease grant 60").succeeded();
+            ctl(nameless, "--user=root:example put k v").succeeded();
         }
     }
 

@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.function.Consumer;
 import java.util.function.IntUnaryOperator;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -29,12 +30,13 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Sends combinations of all options of {@code RangeStream}. The parts together must equal the
- * response of {@code Range}, unless etcd 3.7 refuses the options. If that version is there, it gets
- * the same requests, and must send the same parts.
+ * response of {@code Range}, unless etcd 3.7 refuses the options. With {@code
+ * -Dplinth.etcd37=true}, that version gets the same requests, and must send the same parts.
  *
  * <p>{@code -Dplinth.stream.cases=all} sends every combination.
  */
@@ -47,6 +49,9 @@ class RangeStreamIT {
     private static final int KEYS = 40;
     private static final int FIRST_PART_KEYS = 10;
     private static final long LEASE = 7;
+    private static final String[] FLAGS = {
+        "--unsafe-no-fsync", "--heartbeat-interval=20", "--election-timeout=200"
+    };
 
     /** Key and end: none, one, a few, all, all from a key on, and a reversed pair. */
     private static final String[] SPANS = {
@@ -70,40 +75,45 @@ class RangeStreamIT {
     @TempDir Path dir;
 
     @Test
-    void everyCombinationGetsTheResponseOfEtcd() {
-        String[] flags = {"--unsafe-no-fsync", "--heartbeat-interval=20", "--election-timeout=200"};
-        try (Member tested = new Member(ServerProcess.plinth(dir.resolve("plinth"), flags));
-                Member real =
-                        Peers.of37("etcd")
-                                .map(etcd ->
-                                        new Member(
-                                                ServerProcess.program(
-                                                        etcd, dir.resolve("etcd"), flags)))
-                                .orElse(null)) {
-            SplittableRandom random = new SplittableRandom(SEED);
-            boolean isAll = CASES.equals("all");
-            for (int i = 0; i < (isAll ? COMBINATIONS : Integer.parseInt(CASES)); i++) {
-                RangeRequest request = combination(isAll ? i : random.nextInt(COMBINATIONS));
-                // Most combinations are refused, so a short run clears the reasons for that.
-                compare(
-                        isAll || i % 3 == 0 ? request : servable(request, i % 3 == 1),
-                        tested,
-                        real);
-            }
+    void partsAddUpToTheResponseOfRangeUnlessTheOptionsAreRefused() {
+        try (Member tested = new Member(ServerProcess.plinth(dir.resolve("plinth"), FLAGS))) {
+            forEachRequest(request -> compareWithRange(request, tested));
         }
     }
 
-    private static void compare(RangeRequest request, Member tested, @Nullable Member real) {
-        String shown = DifferentialPeer.shown(request);
+    @Test
+    @EnabledIfSystemProperty(named = Peers.WITH_37, matches = "true")
+    void partsAreThoseOfEtcd37() {
+        Path etcd = Peers.etcd37();
+        try (Member tested = new Member(ServerProcess.plinth(dir.resolve("plinth"), FLAGS));
+                Member real = new Member(ServerProcess.program(etcd, dir.resolve("etcd"), FLAGS))) {
+            forEachRequest(request -> compareWithEtcd(request, tested, real));
+        }
+    }
+
+    private static void forEachRequest(Consumer<RangeRequest> check) {
+        SplittableRandom random = new SplittableRandom(SEED);
+        boolean isAll = CASES.equals("all");
+        for (int i = 0; i < (isAll ? COMBINATIONS : Integer.parseInt(CASES)); i++) {
+            RangeRequest request = combination(isAll ? i : random.nextInt(COMBINATIONS));
+            // Most combinations are refused, so a short run clears the reasons for that.
+            check.accept(isAll || i % 3 == 0 ? request : servable(request, i % 3 == 1));
+        }
+    }
+
+    private static void compareWithRange(RangeRequest request, Member tested) {
         String refusal = refusal(request);
         String whole = outcome(() -> List.of(tested.kv.range(request)));
         assertThat(outcome(() -> List.of(merged(tested.parts(request)))))
-                .as(shown)
+                .as(DifferentialPeer.shown(request))
                 .isEqualTo(refusal == null ? whole : refusal);
-        if (real == null) {
-            return;
-        }
+    }
+
+    private static void compareWithEtcd(RangeRequest request, Member tested, Member real) {
+        String shown = DifferentialPeer.shown(request);
+        String refusal = refusal(request);
         if (refusal == null) {
+            String whole = outcome(() -> List.of(tested.kv.range(request)));
             assertThat(tested.process.comparable(whole))
                     .as(shown)
                     .isEqualTo(outcome(() -> List.of(real.kv.range(request))));
