@@ -222,9 +222,7 @@ final class Pods implements AutoCloseable {
                 List.of(
                         "env",
                         "KUBERNETES_SERVICE_HOST=" + api.getHost(),
-                        "KUBERNETES_SERVICE_PORT=" + api.getPort(),
-                        // Many members share the cores, and none lives long.
-                        "PLINTH_JAVA_OPTS=-XX:TieredStopAtLevel=1"));
+                        "KUBERNETES_SERVICE_PORT=" + api.getPort()));
         Path program = Path.of(text(container, "command.0")).getFileName();
         command.add(Files.createSymbolicLink(root.resolve(program), image).toString());
 
