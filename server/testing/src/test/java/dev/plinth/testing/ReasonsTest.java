@@ -8,8 +8,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * The client knows every refusal that etcd has too by its name, status and text. Plinth's own have
- * texts that change with the case, and come as what they are: exhausted or invalid.
+ * The client knows every refusal that etcd has too by its name, status and text. Plinth's own
+ * errors are listed below. The client knows those only by their status, such as exhausted or
+ * invalid.
  */
 class ReasonsTest {
     @ParameterizedTest

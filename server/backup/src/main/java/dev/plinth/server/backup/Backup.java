@@ -16,8 +16,10 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member's backup, in steps. One thread uploads changes, and another does the maintenance, so
- * that a long copy delays no change. {@link BackupThreads} or the simulator runs them.
+ * The continuous backup of one store on one member. It has no threads, and works in steps. One
+ * thread calls {@link #upload}, and another calls {@link #keepUp} for the maintenance, so that a
+ * long copy delays no change. {@link BackupThreads} does that for the main store, and {@link
+ * KeyspaceBackup} for a keyspace.
  */
 public final class Backup {
     /**
@@ -86,7 +88,7 @@ public final class Backup {
         return context;
     }
 
-    /** Sets what brings the next steps about after {@link #hurry}. */
+    /** Sets the action with which {@link #hurry} wakes the threads that run the steps. */
     void onHurry(Runnable waker) {
         onHurry = waker;
     }
@@ -97,7 +99,7 @@ public final class Backup {
         return uploader.pauseNanos();
     }
 
-    /** The same for the maintenance. */
+    /** Frees the buffers of the maintenance, and returns the time until its next step. */
     long pauseMaintenance() {
         maintenanceArchive.dropBuffer();
         return maintenance.pauseNanos();
@@ -108,12 +110,18 @@ public final class Backup {
         maintenance.stop();
     }
 
-    /** Call this once the member has applied its own announcement. Any thread. */
+    /**
+     * Allows uploads. Call this once the member has applied the entry with which it announces its
+     * name and URLs after a start. Any thread.
+     */
     public void announced() {
         uploader.announced();
     }
 
-    /** Shows a mistake on a follower before it leads, and loads the classes that it needs then. */
+    /**
+     * Lists the target, and logs a warning if this member could not use it. So a wrong setting
+     * shows on a follower before it leads. This also loads the classes that a leader needs.
+     */
     public void probe() {
         try {
             segmentChooser.requireKey(archive.segments());
@@ -127,14 +135,18 @@ public final class Backup {
         return uploader.doWork();
     }
 
-    /** Does a step of the maintenance, if one is due. Returns whether it did. */
+    /**
+     * Does a step of the maintenance, if one is due: it copies, checks, merges or deletes objects.
+     * Returns whether it did.
+     */
     public boolean keepUp() {
         return maintenance.doWork();
     }
 
     /**
-     * Uploads all changes so far, and begins a last heartbeat, which says until when the cluster
-     * had that state. Only for the thread of the uploads.
+     * Uploads all changes so far, and proposes a last heartbeat. That is a log entry without
+     * effect, which records until when the cluster had this state. Only for the thread of the
+     * uploads.
      */
     public CompletableFuture<Void> beginStop() {
         uploader.flush();

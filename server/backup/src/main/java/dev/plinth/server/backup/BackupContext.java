@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * What the parts of a backup share.
  *
- * @param shared null for the main store
+ * @param shared what the backups of all keyspaces share; null for the main store
  */
 record BackupContext(
         BackupLeadership member,

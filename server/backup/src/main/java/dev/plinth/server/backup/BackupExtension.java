@@ -30,7 +30,10 @@ import org.jspecify.annotations.Nullable;
 /** Connects a member with its backup, if the flags ask for one. */
 final class BackupExtension implements MemberExtension {
 
-    /** Beyond the quota: for the log, and for the time until an alarm stops writes. */
+    /**
+     * The space, in addition to the quota, that a backup leaves free on the member's own disk. It
+     * is for the log, and for the writes until an alarm stops them.
+     */
     private static final long RESERVE_BYTES = 512L << 20;
 
     private record Opened(
@@ -39,11 +42,11 @@ final class BackupExtension implements MemberExtension {
     private final BackupConfig settings;
     private final Map<String, String> environment;
 
-    /** That of the current member, because a process may start several. */
+    /** The backup of the current member. A process may run several members, one after the other. */
     private volatile @Nullable Backup backup;
 
     // Guarded by this. They also belong to the current member.
-    private @Nullable Supplier<SharedBackups> sharing;
+    private @Nullable Supplier<SharedBackups> sharedFactory;
     private @Nullable SharedBackups shared;
 
     BackupExtension(BackupConfig settings, Map<String, String> environment) {
@@ -74,7 +77,7 @@ final class BackupExtension implements MemberExtension {
                         () -> opened.archives().apply(opened.target()),
                         BackupSchedule.of(settings, opened.pace()),
                         record(member, journal, new SecureRandom()));
-        share(() ->
+        resetSharedBackups(() ->
                 new SharedBackups(
                         settings,
                         opened.target(),
@@ -82,7 +85,7 @@ final class BackupExtension implements MemberExtension {
                         opened.pace(),
                         around.clock(),
                         around.metrics()));
-        parts.onClose("backups of keyspaces", () -> share(null));
+        parts.onClose("backups of keyspaces", () -> resetSharedBackups(null));
     }
 
     /** Fills a journal from its file, and lets it record a store's entries from now on. */
@@ -109,17 +112,17 @@ final class BackupExtension implements MemberExtension {
                 around.log());
     }
 
-    private synchronized void share(@Nullable Supplier<SharedBackups> next) {
+    private synchronized void resetSharedBackups(@Nullable Supplier<SharedBackups> next) {
         if (shared != null) {
             shared.close();
         }
         shared = null;
-        sharing = next;
+        sharedFactory = next;
     }
 
     @Override
     public synchronized MemberExtension forKeyspace(KeyspaceHost keyspace) {
-        if (sharing == null) {
+        if (sharedFactory == null) {
             // This only tells ctl backup that there is none.
             return new MemberExtension() {
                 @Override
@@ -129,7 +132,7 @@ final class BackupExtension implements MemberExtension {
             };
         }
         if (shared == null) {
-            shared = sharing.get();
+            shared = sharedFactory.get();
         }
         return shared.forKeyspace(keyspace.name());
     }

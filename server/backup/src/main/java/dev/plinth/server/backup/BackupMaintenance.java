@@ -7,7 +7,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** All that a leader does besides uploading changes: check, copy, merge and delete. One thread. */
+/**
+ * Does the leader's work on the backup other than uploading changes. It checks the target, makes
+ * full copies, merges deltas and deletes expired objects. One thread uses it.
+ */
 final class BackupMaintenance {
     /** The name of the checks among the {@link BackupProgress#problems}. */
     static final String CHECK = "check the target";
@@ -37,7 +40,10 @@ final class BackupMaintenance {
             retention.runSoon();
         }
 
-        /** Each goes on while another fails: deleting may be what makes room for a copy. */
+        /**
+         * Each kind of work goes on while another fails, because a deletion may make room for a
+         * copy.
+         */
         boolean doWork(boolean mayExpire) {
             boolean hasWorked = copying.attempt(copier::doWork);
             hasWorked |= checking.attempt(verifier::doWork);
@@ -84,7 +90,7 @@ final class BackupMaintenance {
 
     /** Does one step of each kind of work that is due. Returns whether there was any. */
     boolean doWork() {
-        boolean isClockTrusted = watchClock();
+        boolean isClockTrusted = checkClock();
         WriterSession current = context.progress().session;
         if (duties != null && !duties.session.equals(current)) {
             stop();
@@ -126,9 +132,10 @@ final class BackupMaintenance {
     }
 
     /**
-     * A clock that has jumped ahead would make everything look expired, so give it time to return.
+     * Returns false for a while after the wall clock has jumped ahead. Such a clock would make
+     * everything look expired, so it gets time to be corrected.
      */
-    private boolean watchClock() {
+    private boolean checkClock() {
         long offset = offsetMillis();
         if (offset - offsetMillis > context.pace().beatsMillis(1)) {
             hasJumped = true;

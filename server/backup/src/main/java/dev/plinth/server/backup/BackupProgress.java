@@ -9,14 +9,15 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How far a member's backup is, and how far it is asked to get. What it reports is computed for
- * each question, so that it also gets worse while a call to the target hangs. Any thread.
+ * The state that the threads of a backup share: how far the uploads and checks have come, and how
+ * far they are asked to go. The methods compute their results on each call, so the reported lag
+ * also grows while a call to the target hangs. Any thread.
  */
 final class BackupProgress {
-    /** In place of a time. */
+    /** Stands for a time or a pause that does not exist. */
     static final long NEVER = Long.MAX_VALUE;
 
-    /** A check vouches for the uploads of so many intervals after it. */
+    /** After a successful check, new uploads count as restorable for this many check intervals. */
     private static final int CHECKS_VALID = 6;
 
     private static final double NANOS_PER_SECOND = 1e9;
@@ -26,7 +27,7 @@ final class BackupProgress {
     /** The index up to which changes should be uploaded without waiting for the interval. */
     final AtomicLong wantedUpload = new AtomicLong();
 
-    /** The same for a check of the target. */
+    /** The index up to which the target should be checked without waiting for the interval. */
     final AtomicLong wantedCheck = new AtomicLong();
 
     /** Whether the target should be checked again, although nothing has changed. */
@@ -62,7 +63,7 @@ final class BackupProgress {
         this.validNanos = CHECKS_VALID * Math.max(pace.checkNanos(), pace.heartbeatNanos() / 2);
     }
 
-    /** What the last check has found; null if this member vouches for nothing. */
+    /** What the last check has found; null if there was none, or its session is over. */
     WriterSession.@Nullable Proof proof() {
         return proof(session);
     }

@@ -36,7 +36,7 @@ public record BackupSchedule(
     }
 
     /**
-     * How often a leader does what no flag sets.
+     * The intervals of the leader's work that no flag sets. They depend on the kind of target.
      *
      * @param heartbeatNanos the longest time without an upload. Other waits are multiples of it
      * @param checkNanos the time between two checks of the target
@@ -79,7 +79,7 @@ public record BackupSchedule(
             return quiescentNanos > 0;
         }
 
-        /** So many heartbeats, in milliseconds. */
+        /** The length of this many heartbeat intervals, in milliseconds. */
         long beatsMillis(int count) {
             return TimeUnit.NANOSECONDS.toMillis(count * heartbeatNanos);
         }

@@ -11,8 +11,8 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Shows and hurries this member's backup. No call waits for the target: the caller follows the
- * status.
+ * Serves the calls of {@code plinth ctl backup} that show the status and ask for a backup now. No
+ * call waits for the target: the client polls the status instead.
  */
 final class BackupService {
     private final ServiceContext context;

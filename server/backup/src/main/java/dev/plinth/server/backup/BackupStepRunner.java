@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the steps of one kind of work on shared threads, one at a time. Each step queues behind
- * those of the other keyspaces. While there is nothing to do, it has no task and at most one alarm.
- * Any thread.
+ * those of the other keyspaces. While there is nothing to do, it has no task and at most one timer,
+ * which is called its alarm here. Any thread.
  */
 final class BackupStepRunner {
     /** Runs a short task later. */
@@ -48,7 +48,7 @@ final class BackupStepRunner {
         }
     }
 
-    /** Wakes it, unless an alarm will. */
+    /** Runs a step soon, unless an alarm is set. In that case, the step waits for the alarm. */
     synchronized void wakeInTime() {
         if (alarm == null) {
             wake();
@@ -67,11 +67,11 @@ final class BackupStepRunner {
         try {
             pauseNanos = step.getAsLong();
         } finally {
-            plan(pauseNanos);
+            scheduleNextStep(pauseNanos);
         }
     }
 
-    private synchronized void plan(long pauseNanos) {
+    private synchronized void scheduleNextStep(long pauseNanos) {
         isRunning = false;
         hasTask = false;
         if (isClosed) {

@@ -5,20 +5,28 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** The two threads of a backup. Nothing else in the member ever waits for them, except its stop. */
+/**
+ * Runs the main store's {@link Backup} on two threads. One uploads changes. The other does the
+ * maintenance: it makes full copies, checks the target, merges deltas and deletes expired objects.
+ * The member waits for these threads only when it stops.
+ */
 public final class BackupThreads implements AutoCloseable {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     /** How long a shutdown waits for the last upload. */
     private static final Duration STOP_WAIT = Duration.ofSeconds(4);
 
-    /** How much of that may go to the last heartbeat. The other members may have stopped. */
+    /**
+     * How long a shutdown waits for the last heartbeat, which is a log entry without effect. It
+     * records until when the cluster had its final state. It cannot be committed if the other
+     * members have stopped.
+     */
     private static final long HEARTBEAT_WAIT_SECONDS = 1;
 
     private final Backup backup;
     private final Log log;
-    private final Thread changes = thread("backup-changes", this::uploadChanges);
-    private final Thread copies = thread("backup-copies", this::keepUp);
+    private final Thread uploadThread = thread("backup-changes", this::uploadChanges);
+    private final Thread maintenanceThread = thread("backup-copies", this::runMaintenance);
     private volatile boolean isStopping;
 
     public BackupThreads(Backup backup, Log log) {
@@ -32,8 +40,8 @@ public final class BackupThreads implements AutoCloseable {
 
     /** Starts the threads. They wait for {@link Backup#announced}. */
     public void start() {
-        changes.start();
-        copies.start();
+        uploadThread.start();
+        maintenanceThread.start();
     }
 
     private void uploadChanges() {
@@ -49,25 +57,28 @@ public final class BackupThreads implements AutoCloseable {
         backup.stop();
     }
 
-    private void keepUp() {
+    private void runMaintenance() {
+        // Warn early if this member could not use the target as a leader.
         backup.probe();
         while (!isStopping) {
-            if (!backup.keepUp()) {
+            boolean hasWorked = backup.keepUp();
+            if (!hasWorked) {
                 LockSupport.parkNanos(POLL_NANOS);
             }
         }
     }
 
     /**
-     * A thread that hangs in a call to the target is left behind. It holds nothing of the member.
+     * Uploads the last changes, and stops the threads. A thread that hangs in a call to the target
+     * is left behind. It holds none of the member's resources.
      */
     @Override
     public void close() {
         isStopping = true;
-        LockSupport.unpark(changes);
-        LockSupport.unpark(copies);
+        LockSupport.unpark(uploadThread);
+        LockSupport.unpark(maintenanceThread);
         try {
-            if (!(changes.join(STOP_WAIT) && copies.join(STOP_WAIT))) {
+            if (!(uploadThread.join(STOP_WAIT) && maintenanceThread.join(STOP_WAIT))) {
                 log.warn("the target of the backup does not respond; stopping without it");
             }
         } catch (InterruptedException _) {

@@ -16,10 +16,10 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps proving that the newest state can be restored with this member's key. It lists what a
+ * Checks regularly that the newest state can be restored with this member's key. It lists what a
  * restore would read: the newest copy and the changes since, however long the retention is. Each
  * time, it also reads one more part and delta. It uploads lost changes again if the journal still
- * has them, and otherwise asks for a new copy. One thread, and one session.
+ * has them, and otherwise asks for a new copy. One thread uses it, for one {@link WriterSession}.
  */
 final class BackupVerifier {
     /** Each restart adds a segment, and each segment a few requests to a check. */
@@ -119,7 +119,7 @@ final class BackupVerifier {
                     && archive.hasAllParts(copy)) {
                 handover = null;
                 nextSample = null;
-                Moment reached = history.follow(copy.start(), this::use);
+                Moment reached = history.follow(copy.start(), this::noteIfUsable);
                 if (reached.index() >= copy.ready().index()) {
                     boolean isWhole = reached.index() >= uploaded.index();
                     boolean wantsCopy =
@@ -135,7 +135,7 @@ final class BackupVerifier {
     }
 
     /** Notes a delta that a restore would read. Returns false if it is of no use. */
-    private boolean use(Delta delta) {
+    private boolean noteIfUsable(Delta delta) {
         if (!unreadable.isEmpty() && unreadable.contains(delta.name())) {
             return false;
         }

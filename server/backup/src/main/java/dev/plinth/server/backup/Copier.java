@@ -19,8 +19,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes the full copies of a session, one part in each step. After a failure it repeats only that
- * part, and it resumes the copy that an earlier leader has left. One thread, and one session.
+ * Makes full copies of the database in the target, one part in each step. After a failure, it
+ * repeats only that part. It also resumes a copy that an earlier leader has left unfinished. One
+ * thread uses it, for one {@link WriterSession}.
  */
 final class Copier {
     private static final class Job {
@@ -72,7 +73,10 @@ final class Copier {
 
     private boolean isWaiting;
 
-    /** The proof from before the last copy, which says nothing about the next one. */
+    /**
+     * The result of the last check before the latest copy was finished. It does not know that copy,
+     * so it must not cause another one.
+     */
     private WriterSession.@Nullable Proof outdated;
 
     /**
@@ -96,7 +100,7 @@ final class Copier {
         return job == null ? null : job.draft;
     }
 
-    /** How many parts that has; -1 if there is none. */
+    /** How many parts the copy in progress has stored; -1 if there is no such copy. */
     int parts() {
         return job == null
                 ? -1
@@ -132,7 +136,9 @@ final class Copier {
         return hasPlace || shared == null;
     }
 
-    /** Also call this after the last step. */
+    /**
+     * Lets another keyspace make a copy in place of this one. Also call this after the last step.
+     */
     void leavePlace() {
         Backup.Shared shared = context.shared();
         if (hasPlace && shared != null) {
@@ -299,10 +305,10 @@ final class Copier {
             job = running;
         }
         if (!running.isDraftStored && !running.scan.isDone()) {
-            count(archive.write(running.draft));
+            countWritten(archive.write(running.draft));
             running.isDraftStored = true;
         }
-        count(archive.write(running.run().partName(running.parts), part));
+        countWritten(archive.write(running.run().partName(running.parts), part));
         running.part = null;
         running.parts++;
         if (running.scan.isDone()) {
@@ -326,7 +332,7 @@ final class Copier {
             job = null;
             throw new IOException("parts of the copy " + running.draft.id() + " have disappeared");
         }
-        count(archive.write(copy));
+        countWritten(archive.write(copy));
         context.log()
                 .info(
                         "finished a full copy for the backup",
@@ -342,7 +348,7 @@ final class Copier {
         return true;
     }
 
-    private void count(int storedBytes) {
+    private void countWritten(int storedBytes) {
         context.metrics().writtenBytes.add(storedBytes);
     }
 }

@@ -23,12 +23,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads all rows of a database in parts, each in its own short transaction. A snapshot would keep
- * the file from reusing its pages, so the file would grow as long as a slow target takes.
+ * the file from reusing its pages, so the file would keep growing while a slow target receives the
+ * copy.
  *
- * <p>The rows are therefore of different moments, and the changes made during the scan complete
- * them. For that, the order matters. The mark of the last finished compaction is read before any
- * key. Revisions are read from the newest to the oldest, because a compaction deletes in the other
- * direction: if the scan misses the deletion of a key, it also misses the key's older values.
+ * <p>The rows therefore come from different moments. A restore makes them consistent by applying
+ * the changes that were made during the scan. For that, the order matters. The mark of the last
+ * finished compaction is read before any key. Revisions are read from the newest to the oldest,
+ * because a compaction deletes in the other direction: if the scan misses the deletion of a key, it
+ * also misses the key's older values.
  */
 final class DatabaseScan {
     private final Backend backend;

@@ -10,13 +10,13 @@ import java.util.Deque;
 import java.util.List;
 
 /**
- * Replaces many small deltas by one. It writes that from the journal, so it downloads none of them,
- * and it deletes them only after it has read the new one back. It overwrites nothing, and it stops
- * while the target refuses deletions, as merging would then only add objects. One thread, and one
- * session.
+ * Replaces many small deltas by one. It writes the merged delta from the journal, so it downloads
+ * nothing. It deletes the small deltas only after it has read the merged one back. It overwrites
+ * nothing, and it stops while the target refuses deletions, as merging would then only add objects.
+ * One thread uses it, for one {@link WriterSession}.
  */
 final class DeltaMerger {
-    /** Fewer are large enough already, and not worth a second upload. */
+    /** If fewer deltas than this fill an object, they are large already, and are not merged. */
     private static final int DELTAS_MIN = 8;
 
     /** A delta whose predecessors are still to be deleted. */

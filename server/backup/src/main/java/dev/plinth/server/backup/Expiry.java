@@ -22,11 +22,13 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Works out what no restore within the retention needs, from one look at the target.
+ * Lists the target once, and works out which objects can be deleted, because no restore within the
+ * retention needs them. {@link Retention} deletes them.
  *
- * <p>A copy that stays keeps all changes since its start. The objects that complete copies go
- * first, so an interruption leaves no copy that lacks something. Another cluster's segments stay
- * whole, because it may have another retention, until it has been silent for long.
+ * <p>A copy that stays keeps all changes since its start. The object that marks a copy as complete
+ * is deleted before its parts, so an interruption leaves no copy that looks complete but is not.
+ * Another cluster may have another retention, so its segments stay until it has written nothing for
+ * a long time.
  */
 final class Expiry {
     private static final long FOREIGN_MILLIS = TimeUnit.DAYS.toMillis(30);
@@ -47,7 +49,7 @@ final class Expiry {
     private final BackupContext context;
     private final SegmentListing catalog;
     private final long nowMillis;
-    private final long cutMillis;
+    private final long retentionStartMillis;
     private final long abandonedMillis;
 
     Expiry(WriterSession session, Archive archive, BackupContext context) {
@@ -56,7 +58,7 @@ final class Expiry {
         this.context = context;
         this.catalog = new SegmentListing(archive);
         this.nowMillis = context.clock().wallMillis();
-        this.cutMillis = nowMillis - context.schedule().retentionMillis();
+        this.retentionStartMillis = nowMillis - context.schedule().retentionMillis();
         this.abandonedMillis = nowMillis - context.pace().beatsMillis(ABANDONED_BEATS);
     }
 
@@ -69,8 +71,8 @@ final class Expiry {
     List<Names> plan(@Nullable Copy proven, @Nullable CopyDraft running) throws IOException {
         Segment own = catalog.segment(session.segment);
         session.requireLabel(own.label());
-        List<Segment> managed = managed(own);
-        Set<Copy> kept = kept(managed, own);
+        List<Segment> managed = managedSegments(own);
+        Set<Copy> kept = copiesToKeep(managed, own);
         if (proven != null) {
             kept.add(proven);
         }
@@ -97,27 +99,27 @@ final class Expiry {
                 }
             }
         }
-        List<Names> plan = new ArrayList<>(List.of(each(copies)));
+        List<Names> plan = new ArrayList<>(List.of(namesOf(copies)));
         Map<String, Long> needed = neededChanges(managed, own, kept, running);
         for (Segment segment : managed) {
             Long afterIndex = needed.get(segment.name());
             boolean mayAwaitCopy =
                     segment.copies().isEmpty() && endMillis(segment) > abandonedMillis;
             if (afterIndex != null || !mayAwaitCopy) {
-                plan.add(each(leftovers(segment.name(), neededRuns, finishedRuns)));
+                plan.add(namesOf(leftovers(segment.name(), neededRuns, finishedRuns)));
                 plan.add(deltas(segment.name(), afterIndex == null ? Long.MAX_VALUE : afterIndex));
             }
             if (afterIndex == null
                     && !mayAwaitCopy
                     && (segment.label() != null || segment.damage() != null)) {
-                plan.add(each(List.of(SegmentLabel.name(segment.name()))));
+                plan.add(namesOf(List.of(SegmentLabel.name(segment.name()))));
             }
         }
         return plan;
     }
 
     /** The segments that this cluster's retention applies to, oldest first. */
-    private List<Segment> managed(Segment own) throws IOException {
+    private List<Segment> managedSegments(Segment own) throws IOException {
         List<Segment> past = new ArrayList<>(List.of(own));
         for (int i = 0; i < past.size(); i++) {
             for (Segment other : catalog.segments()) {
@@ -130,7 +132,7 @@ final class Expiry {
         for (Segment segment : catalog.segments()) {
             lastSigns.merge(catalog.history(segment).name(), endMillis(segment), Math::max);
         }
-        long forgottenMillis = Math.min(cutMillis, nowMillis - FOREIGN_MILLIS);
+        long forgottenMillis = Math.min(retentionStartMillis, nowMillis - FOREIGN_MILLIS);
         List<Segment> managed = new ArrayList<>();
         Set<Segment> shared = new HashSet<>();
         for (Segment segment : catalog.segments()) {
@@ -166,26 +168,26 @@ final class Expiry {
         return end == null ? 0 : end.millis();
     }
 
-    private Set<Copy> kept(List<Segment> managed, Segment own) throws IOException {
+    private Set<Copy> copiesToKeep(List<Segment> managed, Segment own) throws IOException {
         List<Copy> all = new ArrayList<>();
         Set<Copy> kept = new HashSet<>();
         for (Segment segment : managed) {
             all.addAll(segment.copies());
-            if (segment.equals(own) || endMillis(segment) > cutMillis) {
-                kept.addAll(reaching(catalog.history(segment).copies()));
+            if (segment.equals(own) || endMillis(segment) > retentionStartMillis) {
+                kept.addAll(coveringRetention(catalog.history(segment).copies()));
             }
         }
-        kept.addAll(reaching(all));
+        kept.addAll(coveringRetention(all));
         all.reversed().stream().limit(context.schedule().retainedCopies()).forEach(kept::add);
         return kept;
     }
 
     /** The copies within the retention, and the last one before it. */
-    private List<Copy> reaching(List<Copy> copies) {
+    private List<Copy> coveringRetention(List<Copy> copies) {
         int first = 0;
         for (int i = 0; i < copies.size(); i++) {
             long millis = copies.get(i).ready().millis();
-            if (millis <= cutMillis) {
+            if (millis <= retentionStartMillis) {
                 first = i;
             } else if (millis <= nowMillis) {
                 // One from the future has a wrong time, and must not keep all later ones until
@@ -250,7 +252,7 @@ final class Expiry {
         };
     }
 
-    private static Names each(List<String> names) {
+    private static Names namesOf(List<String> names) {
         Iterator<String> rest = names.iterator();
         return () -> rest.hasNext() ? rest.next() : null;
     }

@@ -2,7 +2,7 @@ package dev.plinth.server.backup;
 
 import java.lang.foreign.MemorySegment;
 
-/** A ring with memory of its own. */
+/** A ring buffer in one block of memory, for the main store's journal. */
 final class FlatRingBuffer implements RingBuffer {
     private final MemorySegment memory;
     private long end;

@@ -19,8 +19,9 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the latest entries have written to the database, in the format of a delta. Every member
- * keeps one, so a new leader has the changes that the old one did not upload.
+ * Records in memory what the latest log entries have written to the database, in the format of a
+ * delta. Every member keeps a journal, so a new leader has the changes that the old one did not
+ * upload.
  *
  * <p>It has a limited size and never makes the apply loop wait for the target: new entries
  * overwrite the oldest. An entry costs a checksum of its data and one copy of its rows.
@@ -29,7 +30,9 @@ import org.jspecify.annotations.Nullable;
  * nothing was overwritten in the meantime.
  */
 public final class Journal implements ChangeListener {
-    /** An entry whose rows need more than one part in this many leaves a hole. */
+    /**
+     * An entry may take at most the ring's capacity divided by this. A larger one leaves a hole.
+     */
     private static final int ENTRY_SHARE = 4;
 
     /** In place of an entry's size: changes are missing up to this moment. */
@@ -102,7 +105,7 @@ public final class Journal implements ChangeListener {
     /** Returns an applier that also records each entry. */
     public ApplyLoop.EntryApplier around(ApplyLoop.EntryApplier applier) {
         return (data, offset, length, isNewer) -> {
-            Backend current = follow();
+            Backend current = followCurrentBackend();
             long before = store.currentRevision();
             // Between the client's request and its response, if this member leads.
             long millis = clock.wallMillis();
@@ -114,12 +117,12 @@ public final class Journal implements ChangeListener {
         };
     }
 
-    private synchronized Backend follow() {
+    private synchronized Backend followCurrentBackend() {
         if (isReplaced()) {
             followed = backend.get();
             followed.onChange(this);
             rows.clear();
-            begin(HOLE, 0, 0, 0, clock.wallMillis());
+            beginEntry(HOLE, 0, 0, 0, clock.wallMillis());
         }
         return followed;
     }
@@ -165,7 +168,8 @@ public final class Journal implements ChangeListener {
             from.visitRevision(main, measure);
         }
         boolean fits = entryBytes <= ring.capacity() / ENTRY_SHARE;
-        begin(fits ? (int) entryBytes : HOLE, from.applyingIndex(), checksum, revision, millis);
+        beginEntry(
+                fits ? (int) entryBytes : HOLE, from.applyingIndex(), checksum, revision, millis);
         for (long main = before + 1; fits && main <= revision; main++) {
             from.visitRevision(main, append);
         }
@@ -205,7 +209,7 @@ public final class Journal implements ChangeListener {
     }
 
     /** Makes room for an entry and writes its start. */
-    private void begin(int size, long index, int checksum, long revision, long millis) {
+    private void beginEntry(int size, long index, int checksum, long revision, long millis) {
         while (ring.end() + Math.max(size, RecordFormat.ENTRY_BYTES) - oldest > ring.capacity()) {
             oldest = loadHeader(oldest);
         }
@@ -228,7 +232,7 @@ public final class Journal implements ChangeListener {
     synchronized void restore(Moment moment, @Nullable Chunk content) {
         int size = content == null ? HOLE : RecordFormat.ENTRY_BYTES + content.length();
         boolean fits = size <= ring.capacity() / ENTRY_SHARE;
-        begin(
+        beginEntry(
                 fits ? size : HOLE,
                 moment.index(),
                 moment.checksum(),
@@ -290,12 +294,14 @@ public final class Journal implements ChangeListener {
         }
     }
 
-    /** See {@link RingBuffer#likelyBytes}. */
+    /**
+     * How many of the latest bytes the journal will probably keep, whatever other journals need.
+     */
     long likelyBytes() {
         return ring.likelyBytes();
     }
 
-    /** See {@link RingBuffer#savedBytes}. */
+    /** How many of the latest bytes {@link JournalFile} should carry over a restart. */
     long savedBytes() {
         return ring.savedBytes();
     }

@@ -81,7 +81,10 @@ public final class JournalFile implements AutoCloseable {
         journal.onCheckpoint(this::save);
     }
 
-    /** Returns whether the file leads up to the database. Another program may have used that. */
+    /**
+     * Loads the file, and returns whether it reaches the database's last entry. It may not, if
+     * another program has used the database since.
+     */
     private boolean load(Backend backend, long revision) throws IOException {
         long index = backend.consistentIndex();
         long completeIndex = 0;
@@ -203,13 +206,13 @@ public final class JournalFile implements AutoCloseable {
 
     /** Returns the position of the next entry. */
     private long addOutline(long position, long to) throws IOException {
-        int start = show(position, RecordFormat.ENTRY_BYTES, to);
+        int start = moveWindowTo(position, RecordFormat.ENTRY_BYTES, to);
         int size = window.getInt(start);
         Moment moment = RecordFormat.moment(window, start);
         long end = position + Math.max(size, RecordFormat.ENTRY_BYTES);
         long at = position + RecordFormat.ENTRY_BYTES;
         for (int row = -1; row != 0 && at < end; at += row) {
-            row = RecordFormat.revisionBytes(window, show(at, RecordFormat.ROW_BYTES, to));
+            row = RecordFormat.revisionBytes(window, moveWindowTo(at, RecordFormat.ROW_BYTES, to));
         }
         int kept = RecordFormat.ENTRY_BYTES + (int) (end - at);
         if (block.remaining() < Integer.BYTES + kept) {
@@ -220,14 +223,14 @@ public final class JournalFile implements AutoCloseable {
                 block, kept, moment.index(), moment.checksum(), moment.revision(), moment.millis());
         while (at < end) {
             int length = (int) Math.min(end - at, window.capacity());
-            block.put(window.array(), show(at, length, to), length);
+            block.put(window.array(), moveWindowTo(at, length, to), length);
             at += length;
         }
         return end;
     }
 
     /** Moves the window so that it shows some bytes of the journal. Returns where they start. */
-    private int show(long position, int length, long to) throws IOException {
+    private int moveWindowTo(long position, int length, long to) throws IOException {
         if (position < windowStart || position + length > windowStart + window.limit()) {
             windowStart = position;
             window.limit((int) Math.min(window.capacity(), to - position));

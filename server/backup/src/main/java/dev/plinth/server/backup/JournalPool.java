@@ -113,7 +113,7 @@ final class JournalPool implements AutoCloseable {
                 .toList();
     }
 
-    private synchronized MemorySegment take() {
+    private synchronized MemorySegment takePage() {
         if (free.isEmpty()) {
             MemorySegment slab = arena.allocate((long) SLAB_PAGES * PAGE_BYTES);
             for (long at = 0; at < slab.byteSize(); at += PAGE_BYTES) {
@@ -124,7 +124,7 @@ final class JournalPool implements AutoCloseable {
         return free.pop();
     }
 
-    private synchronized void give(MemorySegment page) {
+    private synchronized void returnPage(MemorySegment page) {
         usedPages.decrementAndGet();
         free.push(page);
     }
@@ -191,7 +191,7 @@ final class JournalPool implements AutoCloseable {
                 }
                 pages = larger;
             }
-            pages[(int) (nextPage++ % pages.length)] = take();
+            pages[(int) (nextPage++ % pages.length)] = takePage();
         }
 
         @Override
@@ -213,7 +213,7 @@ final class JournalPool implements AutoCloseable {
             boolean isEmpty = position == end;
             long keptPage = isEmpty ? nextPage : position / PAGE_BYTES;
             while (firstPage < keptPage) {
-                give(page(firstPage++));
+                returnPage(page(firstPage++));
             }
             if (isEmpty) {
                 firstPage = end / PAGE_BYTES;

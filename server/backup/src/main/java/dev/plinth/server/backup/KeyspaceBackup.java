@@ -8,8 +8,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 
 /**
- * Drives the backup of one replica by events. A follower has no steps, and an idle leader only a
- * few a day. Any thread.
+ * Runs the {@link Backup} of one keyspace's replica on shared threads. Events such as an applied
+ * entry or a new leader start its steps. So a follower runs no steps, and an idle leader only a few
+ * a day. Any thread.
  */
 final class KeyspaceBackup {
     private static final long FAULT_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -25,12 +26,19 @@ final class KeyspaceBackup {
     private volatile boolean isStopping;
 
     KeyspaceBackup(
-            Backup backup, Executor uploading, Executor keeping, BackupStepRunner.Alarms alarms) {
+            Backup backup,
+            Executor uploadThreads,
+            Executor maintenanceThreads,
+            BackupStepRunner.Alarms alarms) {
         this.backup = backup;
         this.context = backup.context();
         this.progress = context.progress();
-        this.uploads = new BackupStepRunner(uploading, alarms, () -> guarded(this::upload));
-        this.maintenance = new BackupStepRunner(keeping, alarms, () -> guarded(this::keepUp));
+        this.uploads =
+                new BackupStepRunner(
+                        uploadThreads, alarms, () -> runAndLogFailure(this::uploadStep));
+        this.maintenance =
+                new BackupStepRunner(
+                        maintenanceThreads, alarms, () -> runAndLogFailure(this::maintenanceStep));
         backup.onHurry(() -> {
             uploads.wake();
             maintenance.wake();
@@ -41,7 +49,7 @@ final class KeyspaceBackup {
         return backup;
     }
 
-    /** Nothing is stored before this. */
+    /** Allows uploads. Call this once the replica has started and announced itself. */
     void announced() {
         isAnnouncementNew.set(true);
         isAnnounced = true;
@@ -77,7 +85,7 @@ final class KeyspaceBackup {
         }
     }
 
-    private long guarded(LongSupplier step) {
+    private long runAndLogFailure(LongSupplier step) {
         try {
             return step.getAsLong();
         } catch (RuntimeException | Error e) {
@@ -89,7 +97,7 @@ final class KeyspaceBackup {
         }
     }
 
-    private long upload() {
+    private long uploadStep() {
         if (isStopping) {
             backup.stop();
             flushed.complete(null);
@@ -107,7 +115,7 @@ final class KeyspaceBackup {
         return hasWorked ? 0 : pauseNanos;
     }
 
-    private long keepUp() {
+    private long maintenanceStep() {
         boolean hasWorked = backup.keepUp();
         WriterSession session = progress.session;
         if (hasWorked

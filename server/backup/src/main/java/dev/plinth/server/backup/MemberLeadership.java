@@ -13,7 +13,7 @@ import dev.plinth.server.state.result.RefusedException;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 
-/** The leadership of a real member. */
+/** Implements {@link BackupLeadership} for a running member. */
 public record MemberLeadership(LocalMember member, KeyValueStore store)
         implements BackupLeadership {
     @Override

@@ -10,8 +10,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Deletes what has expired, after each copy and once an hour. It takes small steps, so that checks
- * go on meanwhile. One thread, and one session.
+ * Deletes the objects that {@link Expiry} finds expired, after each copy and once an hour. It takes
+ * small steps, so that checks go on meanwhile. One thread uses it, for one {@link WriterSession}.
  */
 final class Retention {
     private static final int PERIOD_BEATS = 60;

@@ -17,19 +17,20 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides where a new leader writes. One thread.
+ * Decides to which segment, that is which folder of the target, a new leader uploads. One thread
+ * uses it.
  *
  * <p>It continues a history if its journal has the history's last entry and all changes since. It
  * adds to the last segment only if no other cluster can do the same: that segment must end after
  * this process has announced itself, and after its own first writer's entry. Otherwise it begins a
- * segment that points to the last one. A restarted cluster cannot tell whether it was copied, and
- * this way, it need not.
+ * segment that points to the last one. A restarted cluster cannot tell whether a copy of it runs
+ * elsewhere. With these rules, it does not need to know.
  */
 final class SegmentChooser {
     /** How many of the newest segments of its cluster a leader looks at. */
     private static final int LABELLED = 8;
 
-    /** The same for segments of release 0.3. */
+    /** How many segments without a label it looks at. Release 0.3 wrote no labels. */
     private static final int UNLABELLED = 4;
 
     /** The target as it was before this member caught up with the log. */
@@ -79,7 +80,7 @@ final class SegmentChooser {
      */
     @Nullable WriterSession step(long ownFromIndex) throws IOException {
         if (look == null) {
-            look = look();
+            look = lookAtTarget();
         }
         Look taken = look;
         if (!taken.caughtUp().isDone()) {
@@ -93,7 +94,7 @@ final class SegmentChooser {
                 : decide(taken, now, ownFromIndex);
     }
 
-    private Look look() throws IOException {
+    private Look lookAtTarget() throws IOException {
         long term = context.member().term();
         List<String> names = archive.segments();
         requireKey(names);
@@ -145,10 +146,10 @@ final class SegmentChooser {
             if (end != null) {
                 boolean mayAdd =
                         end.moment().index() >= ownFromIndex
-                                && isOpen(segment, end, taken.newest());
+                                && mayAppendTo(segment, end, taken.newest());
                 SegmentLabel label = segment.label();
                 String history = label == null ? segment.name() : label.history();
-                tell("continuing the backup", history, end.moment());
+                logChoice("continuing the backup", history, end.moment());
                 if (mayAdd && label != null) {
                     return new WriterSession(segment.name(), label, end, taken.term());
                 }
@@ -163,7 +164,7 @@ final class SegmentChooser {
         }
         String name = newName();
         WriterSession session = begin(taken, name, label(name, taken, null, now, now, seen), now);
-        tell("beginning a new history of the backup", name, now.moment());
+        logChoice("beginning a new history of the backup", name, now.moment());
         context.metrics().histories.increment();
         return session;
     }
@@ -178,7 +179,7 @@ final class SegmentChooser {
     }
 
     /** A segment has one key. And only a new label can say that it is newer than another one. */
-    private boolean isOpen(Segment segment, Journal.Place end, List<Segment> newest) {
+    private boolean mayAppendTo(Segment segment, Journal.Place end, List<Segment> newest) {
         SegmentLabel label = segment.label();
         return label == null
                 ? segment.damage() == null
@@ -230,7 +231,7 @@ final class SegmentChooser {
         return new WriterSession(segment, label, start, taken.term());
     }
 
-    private void tell(String what, String history, Moment at) {
+    private void logChoice(String what, String history, Moment at) {
         context.log().info(what, "history", history, "revision", at.revision());
     }
 }

@@ -71,7 +71,10 @@ public final class SharedBackups implements AutoCloseable {
     private final Map<KeyspaceBackup, String> running =
             Collections.synchronizedMap(new LinkedHashMap<>());
 
-    /** Until then, a replica that stops does not wait for the target, since another has in vain. */
+    /**
+     * Before this time, a replica that stops does not wait for the target, because another replica
+     * has just waited in vain.
+     */
     private volatile long patientFromNanos;
 
     /**

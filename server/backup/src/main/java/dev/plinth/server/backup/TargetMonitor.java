@@ -12,9 +12,9 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Looks at the target for all keyspaces that a member leads, because an idle one would not for
- * hours. A turn costs one listing and at most one check, until it finds something missing. One
- * thread at a time, except for {@link #losses}.
+ * Looks for lost objects in the target, on behalf of all keyspaces that this member leads. An idle
+ * keyspace checks its own backup only every few hours. A turn costs one listing and at most one
+ * check, until it finds something missing. One thread at a time, except for {@link #losses}.
  */
 final class TargetMonitor {
     private static final String WORK = "list the target";
@@ -37,7 +37,7 @@ final class TargetMonitor {
     private long sweptNanos;
 
     /**
-     * @param keyspaces the folder that has one for each keyspace
+     * @param keyspaces the target's folder that contains a folder for each keyspace
      */
     TargetMonitor(Target keyspaces, BackupSchedule.Pace pace, Clock clock) {
         this.keyspaces = keyspaces;

@@ -86,7 +86,7 @@ final class Uploader {
             return false;
         }
         WriterSession current = currentSession();
-        measure(current);
+        updateLag(current);
         return retries.attempt(() -> current == null ? beginSession() : uploadIfDue(current));
     }
 
@@ -123,7 +123,7 @@ final class Uploader {
         progress.brokenSinceNanos = BackupProgress.NEVER;
     }
 
-    private void measure(@Nullable WriterSession current) {
+    private void updateLag(@Nullable WriterSession current) {
         long now = context.clock().monotonicNanos();
         if (current != null) {
             progress.waitingSinceNanos =
@@ -149,7 +149,7 @@ final class Uploader {
     private boolean uploadIfDue(WriterSession current) throws IOException {
         BackupSchedule schedule = context.schedule();
         if (journal.bytesAfter(current.uploaded) == 0) {
-            beatIfDue();
+            proposeHeartbeatIfDue();
             return false;
         }
         boolean isDue =
@@ -160,7 +160,7 @@ final class Uploader {
     }
 
     /** Without an entry now and then, an idle cluster's backup would look like one that stopped. */
-    private void beatIfDue() {
+    private void proposeHeartbeatIfDue() {
         long pause = Math.max(context.pace().heartbeatNanos(), context.schedule().intervalNanos());
         if (!context.pace().quiesces()
                 && heartbeat.isDone()
@@ -197,7 +197,7 @@ final class Uploader {
             // What waits now has come during this upload.
             progress.waitingSinceNanos = startNanos;
         }
-        measure(current);
+        updateLag(current);
         return true;
     }
 }

@@ -77,7 +77,7 @@ final class WriterSession {
         }
     }
 
-    /** The same, for a label that was just read. */
+    /** Fails, and ends the session, unless a label that was just read is this segment's. */
     void requireLabel(@Nullable SegmentLabel found) throws IOException {
         if (!label.equals(found)) {
             isLost = true;

@@ -11,11 +11,12 @@ import java.util.List;
 /**
  * The doctor's findings about access that is wider than an operator may think.
  *
- * @param olderMembers the members for whose upgrade the policy waits
+ * @param olderMembers describes each member that must be upgraded before the access policy takes
+ *     effect
  * @param verifiesCertificates whether this member could tell clients apart by their names
  */
 record AccessFindings(Catalog catalog, List<String> olderMembers, boolean verifiesCertificates) {
-    private static final String STAKE =
+    private static final String RISK =
             "etcd or Plinth up to 0.4.0 may run as a member, where tenants can reach the main store";
 
     List<Diagnosis> all() {
@@ -68,13 +69,13 @@ record AccessFindings(Catalog catalog, List<String> olderMembers, boolean verifi
             findings.add(
                     finding(
                             Severity.WARNING,
-                            STAKE,
+                            RISK,
                             "Run plinth ctl keyspace update main --older-members refuse."));
         } else if (!olderMembers.isEmpty()) {
             findings.add(
                     finding(
                             Severity.WARNING,
-                            STAKE + ": " + String.join(", and ", olderMembers),
+                            RISK + ": " + String.join(", and ", olderMembers),
                             "Upgrade, start or remove such a member. The cluster then keeps older ones out."));
         }
     }

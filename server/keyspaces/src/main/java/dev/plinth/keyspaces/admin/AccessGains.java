@@ -15,9 +15,10 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * Says who has gained access to which store between two catalogs. It asks the {@link RoutingRules},
- * so it also finds what a command does to stores that it does not name. Only certificates count,
- * because any client may choose any port or server name.
+ * Compares the catalogs before and after a change, and says which clients have gained access to
+ * which store. It asks the {@link RoutingRules}, so it also finds what a command does to stores
+ * that it does not name. Only certificates count, because any client may choose any port or server
+ * name.
  */
 final class AccessGains {
     static final String STRANGERS = "Every client that no keyspace lists or has listed";
@@ -67,7 +68,8 @@ final class AccessGains {
     }
 
     private void ofMain() {
-        add("the main store", known, name -> isInMain(after, name) && !isInMain(before, name));
+        addSentences(
+                "the main store", known, name -> isInMain(after, name) && !isInMain(before, name));
     }
 
     private static boolean isInMain(RoutingRules rules, String clientName) {
@@ -77,7 +79,7 @@ final class AccessGains {
     private void ofKeyspace(Catalog earlier, Keyspace keyspace) {
         Keyspace former = earlier.byName(keyspace.name());
         List<String> listed = keyspace.address().clientNames();
-        add(
+        addSentences(
                 "keyspace " + keyspace.name(),
                 listed.isEmpty() ? known : new TreeSet<>(listed),
                 name ->
@@ -85,7 +87,7 @@ final class AccessGains {
                                 && (former == null || !before.admits(former, name)));
     }
 
-    private void add(String store, Set<String> candidates, Predicate<String> gains) {
+    private void addSentences(String store, Set<String> candidates, Predicate<String> gains) {
         if (gains.test(STRANGER)) {
             sentences.add(STRANGERS + " gains access to " + store + ".");
         }

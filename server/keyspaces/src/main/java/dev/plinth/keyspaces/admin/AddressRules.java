@@ -13,11 +13,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Refuses an address that cannot work on this member. What an address has had before passes, so
- * that an old fault does not block other changes.
+ * Refuses a store's new address, that is its port and names, if it cannot work on this member. Most
+ * checks skip the port and the names that the store had before, so that an old mistake does not
+ * block other changes.
  *
  * @param memberHosts the server names that always lead to the main store
- * @param certificate that of the client ports; null if clients do not verify it
+ * @param certificate the names in the certificate of the client ports; null if clients do not
+ *     verify it
  */
 record AddressRules(
         Catalog catalog,
@@ -25,7 +27,9 @@ record AddressRules(
         ClientListeners listeners,
         @Nullable CertificateNames certificate) {
 
-    /** Whether a client name is all that leads to this address. */
+    /**
+     * Whether clients reach this address by this client name alone, without a port or server name.
+     */
     static boolean selects(String clientName, Address address) {
         return address.port() == 0
                 && address.serverNames().isEmpty()

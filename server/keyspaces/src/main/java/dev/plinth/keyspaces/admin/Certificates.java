@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads this member's certificates. It does so each time, because they may have been renewed. */
 record Certificates(ServerConfig config) {
-    private static final String STAKE = ", so a tenant could read and change all keyspaces there";
+    private static final String RISK = ", so a tenant could read and change all keyspaces there";
 
     /** The names of the client ports' certificate; null if the operator has not given one. */
     @Nullable CertificateNames ofClientPort() throws IOException {
@@ -44,7 +44,7 @@ record Certificates(ServerConfig config) {
         }
     }
 
-    /** Whether the peer port, which asks for no user, keeps tenants out. */
+    /** Returns the doctor's findings if tenants could use the peer port, which checks no user. */
     List<Diagnosis> ofPeerPort(List<KeyspaceEntry> keyspaces) {
         TlsSettings peers = config.peers().tls();
         TlsSettings clients = config.clients().tls();
@@ -54,7 +54,7 @@ record Certificates(ServerConfig config) {
                         .allMatch(ListenUrl::isSecure)) {
             return finding(
                     clients.demandsCertificate() ? Severity.WARNING : Severity.NOTE,
-                    "the peer port asks for no certificate" + STAKE,
+                    "the peer port asks for no certificate" + RISK,
                     "Keep tenants off its network, or use https:// with --peer-trusted-ca-file.");
         }
         try {
@@ -66,10 +66,10 @@ record Certificates(ServerConfig config) {
                     peers.allowedNames().isEmpty() ? peers.allowedHosts().isEmpty() : namesTenant;
             return clients.demandsCertificate()
                             && isOpen
-                            && overlap(peers.authorities(), clients.authorities())
+                            && peersTrustClientCa(peers.authorities(), clients.authorities())
                     ? finding(
                             Severity.WARNING,
-                            "the peer port accepts the certificates of clients" + STAKE,
+                            "the peer port accepts the certificates of clients" + RISK,
                             "Give the members a CA of their own, or name only them in --peer-cert-allowed-cn.")
                     : List.of();
         } catch (IOException e) {
@@ -82,7 +82,7 @@ record Certificates(ServerConfig config) {
     }
 
     /** Whether peers trust one of the clients' CAs, or its issuer. Null stands for the system's. */
-    private static boolean overlap(@Nullable Path peers, @Nullable Path clients)
+    private static boolean peersTrustClientCa(@Nullable Path peers, @Nullable Path clients)
             throws IOException {
         if (peers == null || clients == null) {
             return peers == null && clients == null;

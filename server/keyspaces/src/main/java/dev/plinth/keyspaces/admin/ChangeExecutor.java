@@ -31,7 +31,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
-/** Checks and makes one change, on a thread that may block. */
+/**
+ * Checks one {@link ChangeRequest} of an operator against the rules of this package, and carries it
+ * out. It blocks its thread.
+ */
 final class ChangeExecutor {
     private final KeyspaceAdmin.Parts parts;
     private final Certificates certificates;
@@ -55,8 +58,8 @@ final class ChangeExecutor {
     }
 
     /**
-     * Changes nothing. It returns the clients that would be shut out, so that others can add
-     * theirs.
+     * Checks the change without making it. The result lists this member's clients that would be
+     * shut out, so that the caller can combine the lists of all members.
      */
     Outcome check() throws RefusedException, IOException {
         MainAccess access = examine();
@@ -68,6 +71,8 @@ final class ChangeExecutor {
     }
 
     /**
+     * Checks the change, makes it, and waits until it is complete.
+     *
      * @param snapshot the uploaded content, if the change has one
      */
     Outcome make(@Nullable Path snapshot)
@@ -77,7 +82,8 @@ final class ChangeExecutor {
             throw RefusedException.unmapped(access.complaint());
         }
         if (!access.added().equals(Address.NONE)) {
-            // First, so that no crash in between locks the caller out. Alone, it shuts nobody out.
+            // List the caller's names first, so that a crash between the two steps does not lock
+            // the caller out. This step alone shuts nobody out.
             Address main = MainAccess.union(catalog.main(), access.added());
             await(parts.control().update(Catalog.MAIN, catalog.main(), main, 0));
         }
@@ -98,22 +104,27 @@ final class ChangeExecutor {
         return switch (change.action()) {
             case CREATE -> examineCreation();
             case UPDATE -> {
-                MainAccess access = examineAddress(live(), live().address(), settings().address());
-                openingRules().checkKeyspace(live(), settings().address());
+                MainAccess access =
+                        examineAddress(
+                                liveKeyspace(), liveKeyspace().address(), settings().address());
+                openingRules().checkKeyspace(liveKeyspace(), settings().address());
                 yield access;
             }
             case UNDELETE -> {
-                Keyspace deleted = deleted();
+                Keyspace deleted = deletedKeyspace();
                 requireReplicas(deleted);
                 requireMemory();
                 yield examineAddress(deleted, Address.NONE, deleted.address());
             }
             case RESTORE -> {
-                examineRestore(live());
+                examineRestore(liveKeyspace());
                 yield MainAccess.UNCHANGED;
             }
             case DELETE, REPAIR, DISARM -> {
-                var _ = change.action() == ChangeRequest.Action.DELETE ? doomed() : live();
+                var _ =
+                        change.action() == ChangeRequest.Action.DELETE
+                                ? keyspaceToDelete()
+                                : liveKeyspace();
                 yield MainAccess.UNCHANGED;
             }
         };
@@ -125,7 +136,7 @@ final class ChangeExecutor {
         }
         requireMemory();
         ChangeRequest.Settings settings = settings();
-        requireFit(settings.quotaBytes(), "give it a larger --quota");
+        requireSnapshotWithinQuota(settings.quotaBytes(), "give it a larger --quota");
         Keyspace planned =
                 new Keyspace(
                         change.keyspace(),
@@ -160,7 +171,7 @@ final class ChangeExecutor {
     }
 
     private void examineRestore(Keyspace live) throws RefusedException {
-        requireFit(
+        requireSnapshotWithinQuota(
                 live.quotaBytes(),
                 "first run plinth ctl keyspace update " + live.name() + " --quota SIZE");
         Replica replica = parts.local().replica(live.clusterId());
@@ -173,7 +184,7 @@ final class ChangeExecutor {
         }
     }
 
-    /** An orphan would come back without ever running. */
+    /** Refuses to undelete a keyspace without replicas, because it would never run. */
     private void requireReplicas(Keyspace deleted) throws RefusedException {
         if (!deleted.isOrphan()) {
             return;
@@ -223,7 +234,8 @@ final class ChangeExecutor {
         }
     }
 
-    private void requireFit(long quotaBytes, String remedy) throws RefusedException {
+    private void requireSnapshotWithinQuota(long quotaBytes, String remedy)
+            throws RefusedException {
         ChangeRequest.Content content = change.content();
         if (content != null && quotaBytes > 0 && content.bytes() > quotaBytes) {
             throw RefusedException.unmapped(
@@ -243,34 +255,35 @@ final class ChangeExecutor {
             case CREATE -> {
                 Address address = settings().address();
                 long quota = settings().quotaBytes();
-                yield done(access, await(control.create(name, address, quota, snapshot)), null);
+                yield awaitOutcome(
+                        access, await(control.create(name, address, quota, snapshot)), null);
             }
             case UPDATE -> {
                 update(settings());
-                yield done(access, isOfMain() ? null : now(live()), null);
+                yield awaitOutcome(access, isOfMain() ? null : afterChange(liveKeyspace()), null);
             }
             case DELETE -> {
-                await(control.delete(doomed().clusterId(), change.keepMillis()));
-                yield done(access, null, now(doomed()));
+                await(control.delete(keyspaceToDelete().clusterId(), change.keepMillis()));
+                yield awaitOutcome(access, null, afterChange(keyspaceToDelete()));
             }
             case UNDELETE -> {
-                await(control.undelete(deleted().clusterId()));
-                yield done(access, now(deleted()), null);
+                await(control.undelete(deletedKeyspace().clusterId()));
+                yield awaitOutcome(access, afterChange(deletedKeyspace()), null);
             }
             case RESTORE -> {
                 if (snapshot == null) {
                     throw RefusedException.unmapped("a restore needs a snapshot");
                 }
                 Keyspace restored = await(control.restore(name, snapshot, change.keepMillis()));
-                yield done(access, restored, now(live()));
+                yield awaitOutcome(access, restored, afterChange(liveKeyspace()));
             }
             case REPAIR -> {
-                await(control.repair(live().clusterId()));
-                yield done(access, now(live()), null);
+                await(control.repair(liveKeyspace().clusterId()));
+                yield awaitOutcome(access, afterChange(liveKeyspace()), null);
             }
             case DISARM -> {
                 disarm(Lookup.replica(parts.local(), name).services().state());
-                yield done(access, now(live()), null);
+                yield awaitOutcome(access, afterChange(liveKeyspace()), null);
             }
         };
     }
@@ -308,7 +321,8 @@ final class ChangeExecutor {
         }
     }
 
-    private Outcome done(MainAccess access, @Nullable Keyspace keyspace, @Nullable Keyspace former)
+    private Outcome awaitOutcome(
+            MainAccess access, @Nullable Keyspace keyspace, @Nullable Keyspace former)
             throws RefusedException, InterruptedException {
         // A script's next command may use the new port.
         await(parts.listeners().settled());
@@ -353,25 +367,25 @@ final class ChangeExecutor {
         return Lookup.entries(catalog, change.keyspace());
     }
 
-    /** As it was before the change. */
-    private Keyspace live() throws RefusedException {
-        return before(Lookup.live(entries(), change.keyspace(), change.id()));
+    /** The keyspace that has the requested name, as it was before the change. */
+    private Keyspace liveKeyspace() throws RefusedException {
+        return beforeChange(Lookup.live(entries(), change.keyspace(), change.id()));
     }
 
-    private Keyspace doomed() throws RefusedException {
-        return before(Lookup.toDelete(entries(), change.keyspace(), change.id()));
+    private Keyspace keyspaceToDelete() throws RefusedException {
+        return beforeChange(Lookup.toDelete(entries(), change.keyspace(), change.id()));
     }
 
-    private Keyspace deleted() throws RefusedException {
-        return before(Lookup.deleted(entries(), change.keyspace(), change.id()));
+    private Keyspace deletedKeyspace() throws RefusedException {
+        return beforeChange(Lookup.deleted(entries(), change.keyspace(), change.id()));
     }
 
-    private Keyspace before(KeyspaceEntry entry) {
+    private Keyspace beforeChange(KeyspaceEntry entry) {
         return Objects.requireNonNull(catalog.byClusterId(MemberIds.parse(entry.id())));
     }
 
-    /** Null if its files were not to be kept, and it is gone already. */
-    private @Nullable Keyspace now(Keyspace before) {
+    /** The keyspace as it is now; null if it was deleted without keeping its files. */
+    private @Nullable Keyspace afterChange(Keyspace before) {
         Keyspace now = parts.local().catalog().byClusterId(before.clusterId());
         return now == null || now.isExpired() ? null : now;
     }

@@ -7,7 +7,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An operator's change. Each action ignores the fields that it does not need.
+ * An operator's request to change a keyspace, as {@code plinth ctl keyspace} sends it. Each action
+ * ignores the fields that it does not need.
  *
  * @param keyspace its name; {@code main} can only be updated
  * @param id its cluster ID, in hexadecimal; empty for the one that has this name now

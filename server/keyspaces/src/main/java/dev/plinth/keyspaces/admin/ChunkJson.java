@@ -8,8 +8,9 @@ import dev.plinth.walio.io.Check;
 import java.util.Base64;
 
 /**
- * A JSON document whose field {@code data} is empty, and the Base64 that belongs there. Gson would
- * copy a piece of a snapshot ten times, and the collections of that garbage stop all keyspaces.
+ * A JSON document with a piece of a snapshot, split in two: the document with an empty field {@code
+ * data}, and the Base64 text that belongs in that field. The split keeps the text away from Gson,
+ * which would copy it ten times. Collecting that garbage would pause all keyspaces.
  */
 public record ChunkJson(StringValue document, String base64) {
     private static final String FIELD = "\"data\":\"";

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
-/** What the service needs to know of this member's client ports. Any thread. */
+/** What {@link KeyspaceService} needs to know about this member's client ports. Any thread. */
 public interface ClientListeners {
     /** The names with which a client has connected. Each is empty if it has none. */
     record Names(String serverName, String clientName) {}
@@ -29,7 +29,7 @@ public interface ClientListeners {
     /** The main store's open connections that this catalog would refuse, or lead elsewhere. */
     List<Names> lockedOut(Catalog next);
 
-    /** How the keyspaces' open connections have come in. */
+    /** The port and the names with which each open connection of a keyspace has come in. */
     List<ClientInfo> tenants();
 
     /** Completes when the ports follow the catalog as it is now. */

@@ -18,11 +18,14 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
- * A replica's snapshot on its way out. A thread reads a pinned version of the database, one piece
- * ahead of the caller, so this needs no file and little memory. Thread-safe.
+ * The download of a replica's snapshot by an operator. A thread reads a pinned version of the
+ * database, one piece ahead of the caller, so this needs no file and little memory. Thread-safe.
  */
 final class Download implements Transfers.Open {
-    /** A replica cannot close its database until this has let go of it. */
+    /**
+     * How often a waiting download checks whether its replica has stopped. The replica cannot close
+     * its database until the download has released it.
+     */
     private static final long CHECK_MILLIS = 100;
 
     private static final byte[] FAILED = {};
@@ -51,7 +54,7 @@ final class Download implements Transfers.Open {
             Executor threads)
             throws IOException {
         Download download = new Download(isRunning, pieceBytes);
-        threads.execute(() -> download.produce(source));
+        threads.execute(() -> download.readSnapshot(source));
         try {
             var _ = download.size.get();
             return download;
@@ -68,7 +71,7 @@ final class Download implements Transfers.Open {
         return new InterruptedIOException("the member stops");
     }
 
-    private void produce(Supplier<BackendSnapshot> source) {
+    private void readSnapshot(Supplier<BackendSnapshot> source) {
         try (BackendSnapshot snapshot = source.get()) {
             size.complete(snapshot.sizeBytes() + SnapshotDigest.CHECKSUM_BYTES);
             Cutter cutter = new Cutter();
@@ -109,7 +112,7 @@ final class Download implements Transfers.Open {
         isClosed = true;
     }
 
-    private void hand(byte[] piece) throws IOException {
+    private void queuePiece(byte[] piece) throws IOException {
         try {
             do {
                 if (isClosed || !isRunning.getAsBoolean()) {
@@ -122,6 +125,7 @@ final class Download implements Transfers.Open {
         }
     }
 
+    /** Cuts the snapshot into pieces, and adds its SHA-256 as the last piece. */
     private final class Cutter implements WritableByteChannel {
         private final MessageDigest digest = SavedSnapshot.sha256();
         private byte[] piece = new byte[pieceBytes];
@@ -136,7 +140,7 @@ final class Download implements Transfers.Open {
                 digest.update(piece, filled, part);
                 filled += part;
                 if (filled == pieceBytes) {
-                    hand(piece);
+                    queuePiece(piece);
                     piece = new byte[pieceBytes];
                     filled = 0;
                 }
@@ -146,9 +150,9 @@ final class Download implements Transfers.Open {
 
         void finish() throws IOException {
             if (filled > 0) {
-                hand(Arrays.copyOf(piece, filled));
+                queuePiece(Arrays.copyOf(piece, filled));
             }
-            hand(digest.digest());
+            queuePiece(digest.digest());
         }
 
         @Override

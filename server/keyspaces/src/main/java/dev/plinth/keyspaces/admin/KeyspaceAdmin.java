@@ -20,7 +20,7 @@ import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Gives the main store the {@link KeyspaceCalls}. Their code is loaded by the first call. */
+/** Adds the {@link KeyspaceCalls} to the main store's API. The first call creates the service. */
 public final class KeyspaceAdmin implements AutoCloseable {
     static final String KEYSPACES = "keyspaces";
 

@@ -12,8 +12,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @param id its cluster ID, in hexadecimal
  * @param keptUntil when a deleted keyspace loses its files, in UTC; otherwise null
- * @param isMissing see {@link Keyspace#isMissing}
- * @param isOrphan see {@link Keyspace#isOrphan}; also for a deleted one
+ * @param isMissing whether it should serve, but was not restored together with the main store
+ * @param isOrphan whether its record comes from a snapshot of the main store, so that it has no
+ *     replicas. This can also be true of a deleted keyspace
  */
 public record KeyspaceEntry(
         String name,

@@ -16,8 +16,8 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * The doctor's findings about this member's keyspaces. Each kind has one line, however many
- * keyspaces have it.
+ * The doctor's findings about this member's keyspaces. Each kind of problem gets one line, however
+ * many keyspaces have it.
  */
 record KeyspaceFindings(
         KeyspaceFindings.StrayFiles strayFiles,
@@ -145,6 +145,7 @@ record KeyspaceFindings(
         }
     }
 
+    /** Joins the first few names, and says how many more there are. */
     static String some(List<String> all) {
         int more = all.size() - NAMES_MAX;
         return all.stream().limit(NAMES_MAX).map(SafeText::of).collect(Collectors.joining(", "))

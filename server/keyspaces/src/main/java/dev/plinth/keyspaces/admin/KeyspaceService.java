@@ -55,7 +55,7 @@ final class KeyspaceService implements AutoCloseable {
                         dataDir,
                         main.measurements().clock(),
                         main.random(),
-                        this::later,
+                        this::scheduleIdleCheck,
                         main.measurements().log());
         this.reports =
                 new ReportBuilder(
@@ -69,7 +69,7 @@ final class KeyspaceService implements AutoCloseable {
                                 certificates));
     }
 
-    private void later(Runnable task) {
+    private void scheduleIdleCheck(Runnable task) {
         var _ =
                 main.threads()
                         .timer()
@@ -105,12 +105,12 @@ final class KeyspaceService implements AutoCloseable {
         }
         ChangeRequest change = decode(request, ChangeRequest.class);
         if (method.equals(KeyspaceCalls.CHECK)) {
-            return changes(change, call).check();
+            return executorFor(change, call).check();
         }
         ChangeRequest.Content content = change.content();
         Upload upload = content == null ? null : transfers.take(content.upload());
         try {
-            return changes(change, call).make(upload == null ? null : upload.path());
+            return executorFor(change, call).make(upload == null ? null : upload.path());
         } finally {
             transfers.discard(upload);
         }
@@ -131,8 +131,8 @@ final class KeyspaceService implements AutoCloseable {
         }
     }
 
-    /** The rules need the current catalog. */
-    private ChangeExecutor changes(ChangeRequest change, UnaryCall call)
+    /** First waits for a read barrier, because the rules need the current catalog. */
+    private ChangeExecutor executorFor(ChangeRequest change, UnaryCall call)
             throws InterruptedException {
         if (!ReportBuilder.await(ReportBuilder.read(main.state().member()), QUORUM_NANOS)) {
             throw Status.UNAVAILABLE.withDescription(KeyspaceCalls.NO_QUORUM).asRuntimeException();

@@ -10,11 +10,21 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Keeps new names from locking clients out of the main store. As soon as a keyspace has names of a
- * kind, the main store admits only those that are listed for it.
+ * Keeps a change of names from locking clients out of the main store.
  *
+ * <p>A connection has two names: the TLS server name that the client asks for, and the client name
+ * in its certificate. Once a keyspace has names of one kind, the main store may admit only the
+ * names of that kind that are listed for it. So a change can lock out clients that it does not
+ * mention. These rules refuse a change that would lock out the operator who makes it. They report
+ * the other affected clients in a {@link MainAccess}, and {@link ChangeExecutor} decides about
+ * those.
+ *
+ * @param now the catalog before the change
  * @param memberHosts the server names that always lead to the main store
- * @param ownServerNames as in {@link ChangeRequest}
+ * @param listeners knows the open connections of this member
+ * @param caller the connection of the operator who makes the change
+ * @param ownServerNames the TLS server names with which that operator connects. An empty name
+ *     stands for a connection without one
  */
 record LockoutRules(
         Catalog now,
@@ -23,12 +33,18 @@ record LockoutRules(
         Origin caller,
         List<String> ownServerNames) {
 
-    /** For a keyspace that is new, comes back, or gets another address. */
+    /**
+     * Works out what it means for the main store's clients if a keyspace is created, comes back, or
+     * gets another address. The result includes the caller's names that the main store must list so
+     * that the caller stays in.
+     *
+     * @throws RefusedException if the caller would be locked out even so
+     */
     MainAccess ofKeyspace(Keyspace changed) throws RefusedException {
         Catalog next = now.with(changed);
         Address address = changed.address();
-        Address own =
-                lacking(
+        Address callerNames =
+                namesToList(
                         ownServerNames.stream()
                                 .map(name -> new ClientListeners.Names(name, caller.certificate()))
                                 .toList(),
@@ -43,18 +59,22 @@ record LockoutRules(
                                                 .contains(caller.certificate()));
         Address added =
                 new Address(
-                        0,
-                        address.serverNames().isEmpty() ? List.of() : own.serverNames(),
-                        addsClient ? own.clientNames() : List.of());
-        return judge(next.withMain(MainAccess.union(now.main(), added)), added, false);
+                        /* port= */ 0,
+                        address.serverNames().isEmpty() ? List.of() : callerNames.serverNames(),
+                        addsClient ? callerNames.clientNames() : List.of());
+        return assessOrRefuse(next.withMain(MainAccess.union(now.main(), added)), added, false);
     }
 
-    /** For other names or another policy of the main store. */
+    /**
+     * Works out what it means for the main store's clients if its names or its policy change.
+     *
+     * @throws RefusedException if the caller would be locked out
+     */
     MainAccess ofMain(Catalog next) throws RefusedException {
-        return judge(next, Address.NONE, true);
+        return assessOrRefuse(next, Address.NONE, true);
     }
 
-    private MainAccess judge(Catalog next, Address added, boolean isOfMain)
+    private MainAccess assessOrRefuse(Catalog next, Address added, boolean isOfMain)
             throws RefusedException {
         List<ClientListeners.Names> shutOut = listeners.lockedOut(next);
         for (ClientListeners.Names names : shutOut) {
@@ -70,10 +90,11 @@ record LockoutRules(
                 narrows(next, Kind.SERVER) || narrows(next, Kind.CLIENT),
                 added,
                 shutOut,
-                lacking(shutOut, next));
+                namesToList(shutOut, next));
     }
 
     private boolean isCaller(ClientListeners.Names names) {
+        // Port 0 means a Unix socket, where the main store admits a client without a certificate.
         boolean isAlwaysAdmitted = caller.port() == 0 && caller.certificate().isEmpty();
         return !isAlwaysAdmitted
                 && names.clientName().equals(caller.certificate())
@@ -86,26 +107,30 @@ record LockoutRules(
             return "Once there are client names, it needs a certificate: connect with --cert, or"
                     + " through a unix:// client URL";
         }
-        Address lacking = lacking(List.of(names), next);
-        if (lacking.equals(Address.NONE)) {
+        Address missing = namesToList(List.of(names), next);
+        if (missing.equals(Address.NONE)) {
             return "That name would lead to a keyspace: connect with another one";
         }
         return isOfMain
-                ? "Keep your names in its list: " + MainAccess.flags("add", lacking)
+                ? "Keep your names in its list: " + MainAccess.flags("add", missing)
                 : "That name belongs to a keyspace. Connect with another one, or give it both with:"
                         + " plinth ctl keyspace update main "
-                        + MainAccess.flags("add", lacking);
+                        + MainAccess.flags("add", missing);
     }
 
-    /** The names of these clients that the main store needs, and that it can have. */
-    private Address lacking(List<ClientListeners.Names> clients, Catalog next) {
+    /**
+     * Returns the names that the main store would have to list in order to admit these clients. It
+     * leaves out the names that lead to a keyspace, because the main store cannot have those. The
+     * result's port is 0, which means none.
+     */
+    private Address namesToList(List<ClientListeners.Names> clients, Catalog next) {
         List<Address> tenants =
                 next.keyspaces().stream()
                         .filter(keyspace -> keyspace.state() != Keyspace.State.DELETED)
                         .map(Keyspace::address)
                         .toList();
         return new Address(
-                0,
+                /* port= */ 0,
                 unlisted(clients.stream().map(ClientListeners.Names::serverName), next, Kind.SERVER)
                         .filter(name -> !memberHosts.contains(name))
                         .filter(name ->
@@ -125,11 +150,13 @@ record LockoutRules(
                 : Stream.empty();
     }
 
+    /** Whether the main store would admit fewer names of this kind than it does now. */
     private boolean narrows(Catalog next, Kind kind) {
         return kind.isStrict(next)
                 && (!kind.isStrict(now) || !kind.ofMain(next).containsAll(kind.ofMain(now)));
     }
 
+    /** The two kinds of names: TLS server names, and the client names in certificates. */
     private enum Kind {
         SERVER,
         CLIENT;

@@ -11,7 +11,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 
-/** Finds the keyspace that an operator means. Deletions and restores leave several of one name. */
+/**
+ * Finds the keyspace that an operator means. After deletions and restores, the catalog can have
+ * several keyspaces with the same name.
+ */
 public final class Lookup {
     private Lookup() {}
 
@@ -31,7 +34,10 @@ public final class Lookup {
                                         .formatted(name, name)));
     }
 
-    /** With an ID, this may be a deleted keyspace, whose files are to stay for another time. */
+    /**
+     * The keyspace to delete. With an ID, this may be one that is deleted already: the operator
+     * then changes how long its files stay.
+     */
     public static KeyspaceEntry toDelete(List<KeyspaceEntry> all, String name, String id)
             throws RefusedException {
         List<KeyspaceEntry> found = named(all, name, id);
@@ -40,12 +46,12 @@ public final class Lookup {
         }
         List<KeyspaceEntry> live = found.stream().filter(entry -> !entry.isDeleted()).toList();
         if (live.size() > 1) {
-            throw choose("keyspace " + name + " is being restored", live);
+            throw askForId("keyspace " + name + " is being restored", live);
         }
         return live(all, name, id);
     }
 
-    private static RefusedException choose(String why, List<KeyspaceEntry> entries) {
+    private static RefusedException askForId(String why, List<KeyspaceEntry> entries) {
         StringBuilder text = new StringBuilder(why).append("; choose one:");
         for (KeyspaceEntry entry : entries) {
             text.append("\n  --id ").append(entry.id()).append("  ");
@@ -68,7 +74,7 @@ public final class Lookup {
             throw RefusedException.unmapped("keyspace " + name + " is not deleted");
         }
         if (found.size() > 1) {
-            throw choose("several deleted keyspaces have this name", found);
+            throw askForId("several deleted keyspaces have this name", found);
         }
         return found.getFirst();
     }

@@ -8,12 +8,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What a change means for the clients of the main store.
+ * What a change of a keyspace or of the main store's names means for the main store's clients.
+ * {@link LockoutRules} works it out for one member.
  *
  * @param narrows whether it admits fewer names afterwards, so that other members may lose clients
  * @param added the caller's names, which the change adds to those of the main store
  * @param shutOut other clients that are connected, and could not connect again
- * @param needed the names that the main store lacks for them, as far as names can help
+ * @param needed the names that the main store would have to list to keep those clients in. Some
+ *     clients cannot be kept in that way
  */
 public record MainAccess(
         boolean narrows, Address added, List<ClientListeners.Names> shutOut, Address needed) {
@@ -27,18 +29,18 @@ public record MainAccess(
         return new MainAccess(
                 narrows || other.narrows,
                 union(added, other.added),
-                both(shutOut, other.shutOut),
+                concatDistinct(shutOut, other.shutOut),
                 union(needed, other.needed));
     }
 
     static Address union(Address one, Address other) {
         return new Address(
                 0,
-                both(one.serverNames(), other.serverNames()),
-                both(one.clientNames(), other.clientNames()));
+                concatDistinct(one.serverNames(), other.serverNames()),
+                concatDistinct(one.clientNames(), other.clientNames()));
     }
 
-    private static <T> List<T> both(List<T> some, List<T> more) {
+    private static <T> List<T> concatDistinct(List<T> some, List<T> more) {
         return Stream.concat(some.stream(), more.stream()).distinct().toList();
     }
 
@@ -82,13 +84,15 @@ public record MainAccess(
      */
     static String flags(String verb, Address names) {
         List<String> words = new ArrayList<>();
-        names.serverNames().forEach(name -> words.add("--" + verb + "-server-name " + word(name)));
-        names.clientNames().forEach(name -> words.add("--" + verb + "-client-name " + word(name)));
+        names.serverNames()
+                .forEach(name -> words.add("--" + verb + "-server-name " + quoteForShell(name)));
+        names.clientNames()
+                .forEach(name -> words.add("--" + verb + "-client-name " + quoteForShell(name)));
         return String.join(" ", words);
     }
 
     /** Clients choose these names, and the operator pastes them into a shell. */
-    private static String word(String name) {
+    private static String quoteForShell(String name) {
         String safe = SafeText.of(name);
         if (safe.matches("[\\w.:@/-]+")) {
             return safe;

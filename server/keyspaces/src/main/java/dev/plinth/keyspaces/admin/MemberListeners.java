@@ -14,7 +14,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The client ports of a real member.
+ * Implements {@link ClientListeners} with the client ports of a running member.
  *
  * @param frontend returns null until the cluster has had a keyspace
  */

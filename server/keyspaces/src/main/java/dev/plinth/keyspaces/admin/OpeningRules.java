@@ -10,10 +10,14 @@ import java.util.List;
 /**
  * Keeps an update from opening a store to clients that the operator has not asked for.
  *
- * @param olderMembers the members for whose upgrade the policy waits
+ * @param olderMembers describes each member that must be upgraded before the access policy takes
+ *     effect
  */
 record OpeningRules(Catalog now, List<AccessPolicy.Decision> decisions, List<String> olderMembers) {
-    /** A keyspace without client names admits strangers, so removing the last one opens it. */
+    /**
+     * A keyspace without client names admits every client that no keyspace lists or has listed. So
+     * this refuses to remove the last name, unless the operator has confirmed that.
+     */
     void checkKeyspace(Keyspace keyspace, Address after) throws RefusedException {
         if (keyspace.address().clientNames().isEmpty() || !after.clientNames().isEmpty()) {
             return;
@@ -38,7 +42,7 @@ record OpeningRules(Catalog now, List<AccessPolicy.Decision> decisions, List<Str
         }
     }
 
-    /** The catalog after an update of the main store. */
+    /** Returns the catalog after an update of the main store, or refuses the update's decisions. */
     Catalog ofMain(Address after) throws RefusedException {
         Catalog next = now.withMain(after);
         for (AccessPolicy.Decision decision : decisions) {

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * @param member the member that responds, in hexadecimal
  * @param keyspace as it is afterwards; null for a check, and for the main store
  * @param former the group that a deletion or a restore has ended
- * @param formerFiles where this member keeps its files
+ * @param formerFiles where this member keeps the files of {@code former}
  * @param isStarting whether an undelete has ended before this member could serve the keyspace
  * @param gains a sentence for each store to which the change has given clients access
  */

@@ -25,7 +25,8 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * Makes this member's reports. They need no quorum, but say what a quorum has confirmed.
+ * Builds this member's {@link MemberReport}. A report needs no quorum, but it says whether a quorum
+ * has confirmed the catalog in it.
  *
  * @param main this member in the main store
  */
@@ -51,7 +52,7 @@ record ReportBuilder(
         List<KeyspaceEntry> live = entries.stream().filter(entry -> !entry.isDeleted()).toList();
         Set<Replica> proved =
                 detail == Detail.PROOF
-                        ? prove(live, Math.min(PROOF_NANOS_MAX, nanosLeft / 2))
+                        ? tryLinearizableReads(live, Math.min(PROOF_NANOS_MAX, nanosLeft / 2))
                         : Set.of();
         List<ReplicaReport> replicas =
                 detail == Detail.CATALOG ? List.of() : replicas(live, proved, nanosLeft / 8);
@@ -115,8 +116,8 @@ record ReportBuilder(
         }
     }
 
-    /** All replicas read at the same time. */
-    private Set<Replica> prove(List<KeyspaceEntry> entries, long nanos)
+    /** Lets all replicas read at the same time, and returns those that have succeeded. */
+    private Set<Replica> tryLinearizableReads(List<KeyspaceEntry> entries, long nanos)
             throws InterruptedException {
         Map<Replica, CompletableFuture<Boolean>> reads = new HashMap<>();
         for (KeyspaceEntry entry : entries) {
@@ -155,30 +156,31 @@ record ReportBuilder(
         if (replica == null) {
             String trouble = local.trouble(id);
             return trouble == null
-                    ? absent(entry, Role.STARTING, List.of())
-                    : absent(entry, Role.STOPPED, List.of(trouble));
+                    ? reportOfAbsent(entry, Role.STARTING, List.of())
+                    : reportOfAbsent(entry, Role.STOPPED, List.of(trouble));
         }
         Replica.End end = replica.end();
         if (end != null) {
-            return absent(entry, Role.STOPPED, List.of(end.reason()));
+            return reportOfAbsent(entry, Role.STOPPED, List.of(end.reason()));
         }
         try {
-            return running(
+            return reportOfRunning(
                     entry,
                     replica,
                     proved.contains(replica),
                     problems(entry, replica, isCertified));
         } catch (RuntimeException e) {
             // It may have been closed just now. That must not hide the other keyspaces.
-            return absent(entry, Role.STOPPED, List.of("its state is unreadable: " + e));
+            return reportOfAbsent(entry, Role.STOPPED, List.of("its state is unreadable: " + e));
         }
     }
 
-    private static ReplicaReport absent(KeyspaceEntry entry, Role role, List<String> problems) {
+    private static ReplicaReport reportOfAbsent(
+            KeyspaceEntry entry, Role role, List<String> problems) {
         return new ReplicaReport(entry.id(), "", role, "", 0, 0, 0, false, List.of(), problems);
     }
 
-    private ReplicaReport running(
+    private ReplicaReport reportOfRunning(
             KeyspaceEntry entry, Replica replica, boolean isProved, List<String> problems) {
         MemberState state = replica.services().state();
         LocalMember member = state.member();

@@ -16,9 +16,10 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The doctor's notes about files that no running keyspace is charged for.
+ * Makes the doctor's notes about the files of deleted keyspaces and of replaced replicas. They take
+ * disk space, but count toward no running keyspace.
  *
- * @param folder the one with the replicas
+ * @param folder the folder that contains a folder for each replica
  */
 record RetainedFiles(Disk disk, Path folder) {
     List<Diagnosis> findings(Catalog catalog) throws IOException {

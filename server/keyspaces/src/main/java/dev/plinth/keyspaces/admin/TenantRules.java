@@ -42,12 +42,12 @@ record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenant
             }
             RoutingDecision to = after.choose(clientInfo);
             // An operator who takes a port or a name from a keyspace means to shut its clients out.
-            boolean isMeant =
+            boolean isIntended =
                     from.name().equals(changed)
                             && !(to instanceof RoutingDecision.To(Keyspace other)
                                     && other.state() != Keyspace.State.DELETED)
                             && !to.equals(new RoutingDecision.Refused(Refusal.AMBIGUOUS));
-            if (!isMeant && !store(to).equals(from.name())) {
+            if (!isIntended && !storeName(to).equals(from.name())) {
                 moves.add(
                         "  %s: from %s to %s\n"
                                 .formatted(
@@ -56,7 +56,7 @@ record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenant
                                                         clientInfo.serverName(),
                                                         clientInfo.clientName())),
                                         from.name(),
-                                        store(to)));
+                                        storeName(to)));
             }
         }
         if (!moves.isEmpty()) {
@@ -68,7 +68,7 @@ record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenant
         }
     }
 
-    private static String store(RoutingDecision choice) {
+    private static String storeName(RoutingDecision choice) {
         return switch (choice) {
             case RoutingDecision.Main _ -> Catalog.MAIN;
             case RoutingDecision.To(Keyspace keyspace) -> keyspace.name();

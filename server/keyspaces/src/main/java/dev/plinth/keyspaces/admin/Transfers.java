@@ -24,7 +24,10 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** This member's uploads and downloads. One that fails or is idle ends. Thread-safe; it blocks. */
+/**
+ * Keeps track of this member's uploads and downloads of snapshots. It ends a transfer that fails or
+ * stays idle. Thread-safe; the methods block.
+ */
 final class Transfers implements AutoCloseable {
     static final int OPEN_MAX = 8;
     static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -54,7 +57,7 @@ final class Transfers implements AutoCloseable {
     private final Executor later;
     private final Log log;
     private final Map<String, Used> open = new HashMap<>();
-    private boolean isWatched;
+    private boolean isIdleCheckScheduled;
 
     /**
      * @param later runs a task after a part of {@link #IDLE_NANOS}
@@ -98,7 +101,7 @@ final class Transfers implements AutoCloseable {
         if (!SavedSnapshot.hasChecksum(bytes) || bytes > Long.MAX_VALUE / 2) {
             throw RefusedException.unmapped("no snapshot with a checksum has " + bytes + " bytes");
         }
-        requireTurn();
+        requireFreeSlot();
         // The new replica's database is a second copy.
         requireRoom(2 * bytes);
         Path folder = KeyspaceAdmin.uploads(dataDir);
@@ -113,15 +116,19 @@ final class Transfers implements AutoCloseable {
         return add(id, new Upload(disk, folder.resolve(id), bytes));
     }
 
-    /** See {@link Download#start}. */
+    /**
+     * Takes a snapshot, and returns the ID with which the caller reads its pieces.
+     *
+     * @param isRunning whether the replica still runs
+     */
     synchronized Transfer.Progress beginDownload(
             Supplier<BackendSnapshot> source, BooleanSupplier isRunning, Executor threads)
             throws IOException, RefusedException {
-        requireTurn();
+        requireFreeSlot();
         return add(newId(), Download.start(source, isRunning, PIECE_BYTES, threads));
     }
 
-    private void requireTurn() throws RefusedException {
+    private void requireFreeSlot() throws RefusedException {
         if (open.size() >= OPEN_MAX) {
             throw RefusedException.unmapped(
                     "this member already transfers " + OPEN_MAX + " snapshots; try again later");
@@ -134,16 +141,16 @@ final class Transfers implements AutoCloseable {
 
     private Transfer.Progress add(String id, Open transfer) {
         open.put(id, new Used(transfer, clock.monotonicNanos()));
-        if (!isWatched) {
-            isWatched = true;
-            later.execute(this::expire);
+        if (!isIdleCheckScheduled) {
+            isIdleCheckScheduled = true;
+            later.execute(this::endIdleTransfers);
         }
         return new Transfer.Progress(id, transfer.totalBytes(), PIECE_BYTES, "");
     }
 
     Transfer.Progress write(String id, long offset, String data)
             throws IOException, RefusedException {
-        Upload upload = use(id, Upload.class);
+        Upload upload = findAndMarkUsed(id, Upload.class);
         try {
             upload.write(offset, Base64.getDecoder().decode(data));
         } catch (IOException | IllegalArgumentException e) {
@@ -155,7 +162,7 @@ final class Transfers implements AutoCloseable {
 
     /** Returns an encoded {@link Transfer.Progress}. */
     StringValue read(String id, long offset) throws IOException, RefusedException {
-        Download download = use(id, Download.class);
+        Download download = findAndMarkUsed(id, Download.class);
         boolean continues = false;
         try {
             byte[] piece = download.read(offset);
@@ -172,7 +179,7 @@ final class Transfers implements AutoCloseable {
 
     /** Hands over a complete upload. It no longer expires, and the caller must close it. */
     synchronized Upload take(String id) throws RefusedException {
-        Upload upload = use(id, Upload.class);
+        Upload upload = findAndMarkUsed(id, Upload.class);
         if (!upload.isVerified()) {
             end(id);
             throw RefusedException.unmapped("the upload is not complete");
@@ -181,7 +188,8 @@ final class Transfers implements AutoCloseable {
         return upload;
     }
 
-    private synchronized <T extends Open> T use(String id, Class<T> kind) throws RefusedException {
+    private synchronized <T extends Open> T findAndMarkUsed(String id, Class<T> kind)
+            throws RefusedException {
         Used used = open.get(id);
         if (used == null || !kind.isInstance(used.transfer())) {
             throw RefusedException.unmapped(
@@ -208,7 +216,7 @@ final class Transfers implements AutoCloseable {
         }
     }
 
-    private synchronized void expire() {
+    private synchronized void endIdleTransfers() {
         long now = clock.monotonicNanos();
         Map.copyOf(open)
                 .forEach((id, used) -> {
@@ -216,9 +224,9 @@ final class Transfers implements AutoCloseable {
                         end(id);
                     }
                 });
-        isWatched = !open.isEmpty();
-        if (isWatched) {
-            later.execute(this::expire);
+        isIdleCheckScheduled = !open.isEmpty();
+        if (isIdleCheckScheduled) {
+            later.execute(this::endIdleTransfers);
         }
     }
 

@@ -8,7 +8,10 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 
-/** A snapshot on its way into a temporary file. Closing it deletes the file. Thread-safe. */
+/**
+ * An operator's upload of a snapshot, which goes into a temporary file. Closing it deletes the
+ * file. Thread-safe.
+ */
 final class Upload implements Transfers.Open {
     private static final int MODE = 0600;
 

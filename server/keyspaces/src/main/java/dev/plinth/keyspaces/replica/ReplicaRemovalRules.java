@@ -6,18 +6,19 @@ import java.util.Collection;
 import java.util.function.LongPredicate;
 
 /**
- * Decides when a replica may be removed from its group, or may give up by itself. Nothing else
- * decides that, so the check before a member's removal agrees with the leaders that carry it out.
- * Which replicas should go is a question for {@code GroupPlanner}.
+ * Decides whether a keyspace's group keeps enough working voters if a replica is removed or stops.
+ * All callers use these rules for that question, so the check before a member's removal agrees with
+ * the leaders that carry it out. Callers may add conditions of their own. Which replicas should go
+ * is a question for {@code GroupPlanner}.
  *
  * @param voters the replica IDs of the group's voters
- * @param counts whether the caller has evidence that a replica works. Each method says which. A
- *     silent replica must never count, or a partition could cost a keyspace its last copy
+ * @param counts tests whether a replica counts as working. Each caller has its own evidence for
+ *     that. A silent replica must never count, or a partition could cost a keyspace its last copy
  */
 public record ReplicaRemovalRules(Collection<Long> voters, LongPredicate counts) {
     /**
-     * Whether the group's leader may remove a voter or a learner now. It counts the replicas that
-     * have just stored one of its entries.
+     * Whether the group's leader may remove a voter or a learner now. The leader counts a replica
+     * as working if that has just stored one of its entries.
      */
     public boolean mayRemove(long replicaId) {
         return voters.contains(replicaId)
@@ -38,9 +39,13 @@ public record ReplicaRemovalRules(Collection<Long> voters, LongPredicate counts)
     }
 
     /**
-     * Whether a replica may stop or give up its files while it is still in the group, and so cannot
-     * help to commit its own removal. To stop, it counts the replicas that are connected or report
-     * that they serve. To give up its files, it counts only those that report the same leader.
+     * Whether the other voters that work are a majority of all voters. Only then may a replica stop
+     * or give up its files, because it stays in the group and cannot help to commit its own
+     * removal.
+     *
+     * <p>A caller that wants to stop the replica counts those that are connected, or that report
+     * that they serve. A caller that wants to give up its files counts only those that report the
+     * same leader.
      */
     public boolean isDispensable(long replicaId) {
         return Quorum.isMajority(othersCounted(replicaId), voters.size());

@@ -1,8 +1,9 @@
 package dev.plinth.steward.statefulset;
 
 /**
- * What the set's ConfigMap says. It outlives all pods and volumes, so it tells the first start from
- * a start at which all data is lost or out of reach.
+ * The content of the Kubernetes ConfigMap that belongs to the StatefulSet. The ConfigMap outlives
+ * all pods and volumes. So a pod can use it to tell the cluster's first start from a start at which
+ * all data is lost or out of reach.
  *
  * @param clusterId the set's cluster, in hexadecimal; empty if it has none yet
  * @param recoverFrom the pod that an operator has chosen after the loss of the quorum, or empty

@@ -6,15 +6,16 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The API server as the rules see it: a failure is logged, and the value is then unknown. Members
- * serve their clients without it. Any thread; blocks.
+ * Asks the Kubernetes API server, and turns its failures into unknown values: a method logs the
+ * failure and returns null. Members serve their clients without the API server. Any thread may call
+ * the methods, and they block.
  */
 public final class Kubernetes {
     /** The requests themselves. */
     public interface Api {
         SetSize size() throws IOException;
 
-        /** The size of the replicas' set, which need not exist. */
+        /** The wanted number of pods in the replicas' StatefulSet; 0 if that does not exist. */
         int replicaCount() throws IOException;
 
         ClusterRecord record() throws IOException;
@@ -59,7 +60,10 @@ public final class Kubernetes {
         return attempt(api::record, readFailure);
     }
 
-    /** Changes the record if it is still the expected one. Returns whether it is now the next. */
+    /**
+     * Changes the record if it is still the expected one. Returns whether it now equals {@code
+     * next}.
+     */
     boolean replace(ClusterRecord expected, ClusterRecord next) {
         Request<ClusterRecord> change =
                 () -> {

@@ -37,7 +37,7 @@ final class KubernetesApi implements Kubernetes.Api {
     private final String server;
     private final Path account;
     private final PodNames names;
-    private byte[] authorities = new byte[0];
+    private byte[] trustedPem = new byte[0];
     private @Nullable SSLSocketFactory sockets;
 
     /**
@@ -157,7 +157,7 @@ final class KubernetesApi implements Kubernetes.Api {
                 response = in == null ? "" : new String(in.readNBytes(RESPONSE_BYTES_MAX), UTF_8);
             }
             if (status != 200) {
-                String problem = "status " + status + ": " + complaint(response);
+                String problem = "status " + status + ": " + errorMessageOf(response);
                 throw status == 404 ? new NotFound(problem) : new IOException(problem);
             }
             return reader.apply(JsonParser.parseString(response).getAsJsonObject());
@@ -170,7 +170,7 @@ final class KubernetesApi implements Kubernetes.Api {
         }
     }
 
-    private static String complaint(String response) {
+    private static String errorMessageOf(String response) {
         try {
             return JsonParser.parseString(response) instanceof JsonObject status
                     ? text(status, "message")
@@ -199,7 +199,7 @@ final class KubernetesApi implements Kubernetes.Api {
     private synchronized SSLSocketFactory sockets() throws IOException {
         Path file = account.resolve("ca.crt");
         byte[] pem = Files.readAllBytes(file);
-        if (sockets != null && Arrays.equals(pem, authorities)) {
+        if (sockets != null && Arrays.equals(pem, trustedPem)) {
             return sockets;
         }
         try {
@@ -213,7 +213,7 @@ final class KubernetesApi implements Kubernetes.Api {
             SSLContext context = SSLContext.getInstance("TLS");
             context.init(null, trust.getTrustManagers(), null);
             sockets = context.getSocketFactory();
-            authorities = pem;
+            trustedPem = pem;
             return sockets;
         } catch (GeneralSecurityException | PemException e) {
             throw new IOException(file + ": " + e.getMessage(), e);

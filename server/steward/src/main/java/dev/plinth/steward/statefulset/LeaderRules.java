@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * Decides on the leader's next change, so that each pod of the set becomes one voter. A pod that
- * does not respond stays a member, however long that lasts. Members that are not pods of the set
- * are never changed.
+ * Decides on the leader's next change of the membership, so that each pod of the StatefulSet
+ * becomes one voter. A pod that does not respond stays a member, however long that lasts. Members
+ * that are not pods of the set are never changed.
  */
 record LeaderRules(SetState set, SetSize size, Survey survey) {
 
@@ -23,19 +23,19 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
     Step decide() {
         Safety safety = new Safety(survey);
         List<Step> wanted = new ArrayList<>();
-        for (ClusterMember member : others()) {
+        for (ClusterMember member : otherPodMembers()) {
             if (safety.isLost(member)) {
                 wanted.add(new Step.Remove(member, "its pod has lost its data"));
             }
         }
         // Those that are down go first, since that makes it easier to keep the quorum.
-        others().stream()
+        otherPodMembers().stream()
                 .filter(member -> !stays(member))
                 .sorted(Comparator.comparing(safety::isUp))
                 .forEach(member ->
                         wanted.add(new Step.Remove(member, "the StatefulSet was scaled down")));
         List<ClusterMember> warmFirst =
-                others().stream()
+                otherPodMembers().stream()
                         .sorted(
                                 Comparator.comparing(
                                         each -> !each.isLearner() && survey.isCold(each.id())))
@@ -48,7 +48,8 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
                 wanted.add(new Step.HandOver(member));
             }
         }
-        Step step = wanted.stream().filter(safety::allows).findFirst().orElseGet(this::grow);
+        Step step =
+                wanted.stream().filter(safety::allows).findFirst().orElseGet(this::addPodOrWait);
         return step instanceof Step.Wait(String reason) && !wanted.isEmpty()
                 ? new Step.Wait(
                         (reason.isEmpty() ? "" : reason + ": ")
@@ -56,20 +57,20 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
                 : step;
     }
 
-    private Step grow() {
-        for (ClusterMember member : others()) {
+    private Step addPodOrWait() {
+        for (ClusterMember member : otherPodMembers()) {
             if (member.isLearner()) {
                 return new Step.Wait(set.names().name(member) + " is not a voter yet");
             }
         }
-        List<Integer> taken = pods().stream().map(set.names()::ordinalOf).toList();
+        List<Integer> taken = podMembers().stream().map(set.names()::ordinalOf).toList();
         List<Integer> vacant =
                 IntStream.range(0, size.wanted()).boxed().filter(i -> !taken.contains(i)).toList();
         Step add = set.admit(vacant, survey);
         if (add != null) {
             return add;
         }
-        for (ClusterMember member : pods()) {
+        for (ClusterMember member : podMembers()) {
             if (!stays(member)) {
                 return new Step.Wait(
                         "without %s, too few voters would be up"
@@ -85,13 +86,15 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
         return !size.excludes(set.names().ordinalOf(member));
     }
 
-    private List<ClusterMember> pods() {
+    private List<ClusterMember> podMembers() {
         return survey.here().members().stream()
                 .filter(member -> set.names().ordinalOf(member) != PodNames.NO_POD)
                 .toList();
     }
 
-    private List<ClusterMember> others() {
-        return pods().stream().filter(member -> member.id() != survey.here().selfId()).toList();
+    private List<ClusterMember> otherPodMembers() {
+        return podMembers().stream()
+                .filter(member -> member.id() != survey.here().selfId())
+                .toList();
     }
 }

@@ -20,10 +20,10 @@ import org.jspecify.annotations.Nullable;
 record LeaderlessRules(SetState set, Survey survey) {
     sealed interface Verdict {}
 
-    /** This member was removed while it was away. Its pod needs a new one. */
+    /** This member was removed while it was away. Its pod needs a new member. */
     record Removed() implements Verdict {}
 
-    /** Withdraw the request in this record, and become the only member. */
+    /** The pod should clear {@code recover-from} in this record, and become the only member. */
     record Recover(ClusterRecord record) implements Verdict {}
 
     /** The reason is empty if an election may still succeed. */
@@ -45,21 +45,22 @@ record LeaderlessRules(SetState set, Survey survey) {
             return new Wait("");
         }
         if (!new Safety(survey).hasLostQuorum(own)) {
-            return new Wait(missingPods(size));
+            return new Wait(warningAboutDeletedVoter(size));
         }
         if (!record.recoverFrom().equals(set.names().name(set.names().own()))) {
             return new Wait(
                     ("too many voters have lost their data; these pods have some: %s; see \"Lost"
                                     + " volumes\" in docs/operate/helm.md")
-                            .formatted(survivors()));
+                            .formatted(describePodsWithData()));
         }
-        String obstacle = obstacle(own, size);
+        String obstacle = obstacleToRecovery(own, size);
         return obstacle == null ? new Recover(record) : new Wait("cannot recover yet: " + obstacle);
     }
 
-    private @Nullable String obstacle(Report.Running own, SetSize size) {
+    private @Nullable String obstacleToRecovery(Report.Running own, SetSize size) {
         String silence =
-                set.silence(Math.max(size.span(), highest(own.members()) + 1), survey.reports());
+                set.silence(
+                        Math.max(size.span(), highestOrdinal(own.members()) + 1), survey.reports());
         if (silence != null) {
             return silence;
         }
@@ -76,20 +77,20 @@ record LeaderlessRules(SetState set, Survey survey) {
         return null;
     }
 
-    /** Finds voters whose pods were deleted before they could leave. */
-    private String missingPods(SetSize size) {
-        int highest = highest(survey.here().own().voters());
+    /** Names a voter whose pod was deleted before it could leave; empty if there is none. */
+    private String warningAboutDeletedVoter(SetSize size) {
+        int highest = highestOrdinal(survey.here().own().voters());
         return size.excludes(highest) && highest >= size.span()
                 ? "%s is still a voter; if no leader is elected, scale the StatefulSet back up"
                         .formatted(set.names().name(highest))
                 : "";
     }
 
-    private int highest(List<ClusterMember> members) {
+    private int highestOrdinal(List<ClusterMember> members) {
         return members.stream().mapToInt(set.names()::ordinalOf).max().orElse(0);
     }
 
-    private String survivors() {
+    private String describePodsWithData() {
         SortedMap<String, Report> all = new TreeMap<>(survey.reports().byUrl());
         all.put(set.names().url(set.names().own()), survey.here().own());
         List<String> found = new ArrayList<>();

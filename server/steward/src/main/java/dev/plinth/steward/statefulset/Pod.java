@@ -22,16 +22,19 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A process that is a pod of a StatefulSet. It outlives its members: when the cluster has removed
- * one, the process starts again, and waits for the next.
+ * A Plinth process that runs as a pod of a Kubernetes StatefulSet. It can run several members, one
+ * after the other: when the cluster has removed the pod's member, the pod waits until the leader
+ * adds a new one.
  */
 public final class Pod {
     private static final Path SERVICE_ACCOUNT =
             Path.of("/var/run/secrets/kubernetes.io/serviceaccount");
 
-    /** How a member ends. Each method returns at once. */
+    /** The ways in which the pod can end its member. Each method returns at once. */
     public interface Ends {
-        /** As {@link RunningMember#startAgain}. */
+        /**
+         * Stops the member and starts anew in this process; see {@link RunningMember#startAgain}.
+         */
         void startAgain(boolean isRepair);
 
         /** Ends the process. */
@@ -117,7 +120,7 @@ public final class Pod {
         return new SetState(names, kubernetes.size(), null, null).otherUrls();
     }
 
-    /** Blocks. */
+    /** Asks the API server for the StatefulSet's size and for the ConfigMap. Blocks. */
     SetState sizeAndRecord() {
         SetSize size = kubernetes.size();
         return new SetState(names, size, size == null ? null : kubernetes.record(), null);
@@ -216,7 +219,7 @@ public final class Pod {
         ends.fail(failure);
     }
 
-    /** Whether the present member has no more use. */
+    /** Whether the present member was removed, has failed, or must restart for a recovery. */
     boolean hasEnded() {
         return end != End.NONE;
     }

@@ -25,8 +25,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Follows the {@link StartRules}, however long it takes, until a pod has a member. The files of a
- * former member stay untouched until the cluster has added the new one.
+ * Gets a member for a pod that has none, by founding the cluster or by joining it. It asks the
+ * other pods and follows the {@link StartRules}, however long that takes. The files of a former
+ * member stay untouched until the cluster has added the new one.
  */
 public final class PodJoiner implements Joiner {
     private static final long PAUSE_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(250);
@@ -86,10 +87,10 @@ public final class PodJoiner implements Joiner {
         pauseNanos = Math.min(pauseNanos + PAUSE_NANOS_GROWTH, PAUSE_NANOS_MAX);
 
         String token = volume.foundingToken();
-        String claim = token.isEmpty() ? "" : clusterId(founded(token));
+        String claim = token.isEmpty() ? "" : clusterId(planOfNewCluster(token));
         switch (new StartRules(report, claim, ended.set(), ended.reports().join()).decide()) {
             case StartRules.Found(ClusterRecord record) -> {
-                return found(record, token);
+                return foundCluster(record, token);
             }
             case StartRules.Join(Report.Running cluster) -> {
                 return join(cluster);
@@ -106,12 +107,15 @@ public final class PodJoiner implements Joiner {
         return round != null ? round.reports() : timer.apply(askAtNanos - clock.monotonicNanos());
     }
 
-    /** The token is random, so that no member of an earlier cluster fits into this one. */
-    private @Nullable StartPlan found(ClusterRecord record, String earlierToken)
+    /**
+     * Returns null if the ConfigMap could not be changed. The cluster's token is random, so that no
+     * member of an earlier cluster fits into this one.
+     */
+    private @Nullable StartPlan foundCluster(ClusterRecord record, String earlierToken)
             throws IOException, StartException {
         String token = earlierToken.isEmpty() ? MemberIds.text(newId(random)) : earlierToken;
         volume.beginFounding(token);
-        ClusterPlan plan = founded(token);
+        ClusterPlan plan = planOfNewCluster(token);
         if (!pod.kubernetes.replace(record, new ClusterRecord(clusterId(plan), ""))) {
             return null;
         }
@@ -119,7 +123,7 @@ public final class PodJoiner implements Joiner {
         return new StartPlan(plan, false);
     }
 
-    private ClusterPlan founded(String token) throws StartException {
+    private ClusterPlan planOfNewCluster(String token) throws StartException {
         Map<String, List<String>> urls = Map.of(pod.names.name(0), List.of(pod.names.url(0)));
         InitialCluster alone =
                 new InitialCluster(urls, new InitialCluster(urls, "").canonicalText());

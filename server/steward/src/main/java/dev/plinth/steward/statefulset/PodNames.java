@@ -8,9 +8,13 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The names and peer URLs of a set's pods. They differ only in the ordinal. The pods of a second
- * set, which run replicas, have numbers below {@link #NO_POD} here.
+ * The names and peer URLs of the pods of a StatefulSet. They differ only in the pod's ordinal.
  *
+ * <p>One number identifies a pod. For a voter's pod, that is its ordinal. The pods of the second
+ * StatefulSet, which run the cluster's replicas, have the numbers -2, -3 and so on.
+ *
+ * @param set the name of the voters' StatefulSet
+ * @param own the number of this pod
  * @param scheme what precedes the pod's name in its URL, such as {@code https://}
  * @param domain what follows the name, such as {@code .db-headless.shop.svc:2380}
  */
@@ -43,7 +47,9 @@ record PodNames(String set, int own, String scheme, String domain) {
                 parts.group(1), Integer.parseInt(parts.group(2)), url.group(1), url.group(2));
     }
 
-    /** The number that stands for the replica with this ordinal in its own set, and the reverse. */
+    /**
+     * Converts an ordinal in the replicas' StatefulSet to a pod's number, or the other way round.
+     */
     static int replica(int ordinal) {
         return NO_POD - 1 - ordinal;
     }

@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
  * deletes the pod with the highest ordinal even if another one is down, and ignores the disruption
  * budget. The kubelet ends the wait when the pod's grace period is over.
  *
- * <p>The signal is the same in a restart and when the set shrinks, so this asks the API server.
+ * <p>The pod gets the same signal for a restart as when the StatefulSet shrinks, so this class asks
+ * the API server which of the two it is.
  */
 public final class PodShutdownGuard implements Reconciler {
     private static final long REMOVAL_NANOS_MAX = TimeUnit.SECONDS.toNanos(45);
@@ -36,7 +37,7 @@ public final class PodShutdownGuard implements Reconciler {
     private static final int SIZE_ATTEMPTS = 3;
 
     private final Pod pod;
-    private final LoggedCondition needed;
+    private final LoggedCondition neededForQuorum;
     private final CompletableFuture<Void> mayStop = new CompletableFuture<>();
     private volatile boolean isBegun;
     private volatile @Nullable SetSize size;
@@ -47,7 +48,7 @@ public final class PodShutdownGuard implements Reconciler {
 
     public PodShutdownGuard(Pod pod) {
         this.pod = pod;
-        this.needed =
+        this.neededForQuorum =
                 new LoggedCondition(
                         "not stopping yet, because the quorum needs this pod", pod.log::warn);
     }
@@ -120,13 +121,13 @@ public final class PodShutdownGuard implements Reconciler {
 
     @Override
     public Stream<LoggedCondition> conditions() {
-        return Stream.of(needed);
+        return Stream.of(neededForQuorum);
     }
 
     @Override
     public void waits(String reason, long now) {
         surveyAt = now + (removalDueAt == NEVER ? PAUSE_NANOS : REMOVAL_PAUSE_NANOS);
-        needed.because(
+        neededForQuorum.because(
                 reason.isEmpty() ? "" : reason + "; see \"Upgrades\" in docs/operate/helm.md");
     }
 

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Decides on the leader's next change, so that each pod of the replicas' StatefulSet has a learner.
- * A replica is known by its URL, so no rule takes it for a pod that should vote, even if it has
- * never responded. One that an operator has promoted is left alone.
+ * The rules recognize a replica by its URL, so they never mistake it for a pod that should vote,
+ * even if it has never responded. They leave a replica alone once an operator has promoted it.
  */
 record ReplicaRules(SetState set, Survey survey) {
     static final String NO_ROOM = "--max-learners must leave room for a new voter";
@@ -38,7 +38,7 @@ record ReplicaRules(SetState set, Survey survey) {
         if (add == null) {
             return set.await(vacant);
         }
-        String obstacle = obstacle();
+        String obstacle = obstacleToAdding();
         return obstacle == null
                 ? add
                 : new Step.Wait("cannot add " + names.name(add) + ": " + obstacle);
@@ -48,7 +48,7 @@ record ReplicaRules(SetState set, Survey survey) {
      * Each member checks its own limit of learners when it applies a change. During an update,
      * members with different limits would disagree about who was added.
      */
-    private @Nullable String obstacle() {
+    private @Nullable String obstacleToAdding() {
         long learnersMax = survey.here().own().learnersMax();
         for (ClusterMember member : survey.here().others()) {
             if (set.names().ordinalOf(member) == PodNames.NO_POD) {

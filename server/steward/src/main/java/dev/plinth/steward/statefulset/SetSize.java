@@ -1,10 +1,10 @@
 package dev.plinth.steward.statefulset;
 
 /**
- * The size of the StatefulSet, according to the API server.
+ * The number of pods in a StatefulSet, according to the Kubernetes API server.
  *
- * @param wanted the number of replicas in its specification
- * @param present the number of pods, including those that are being deleted
+ * @param wanted the field {@code spec.replicas}
+ * @param present the field {@code status.replicas}, which includes pods that are being deleted
  */
 public record SetSize(int wanted, int present) {
     /** The pods below this ordinal exist or will soon exist. */
@@ -12,7 +12,7 @@ public record SetSize(int wanted, int present) {
         return Math.max(wanted, present);
     }
 
-    /** Whether a pod must leave the cluster. A set without replicas is only paused. */
+    /** Whether a pod must leave the cluster. A StatefulSet that is scaled to 0 is only paused. */
     boolean excludes(int ordinal) {
         return wanted > 0 && ordinal >= wanted;
     }

@@ -9,9 +9,17 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the API server has said. Each value is null if it was not asked, or did not respond.
+ * What the Kubernetes API server has said about the cluster's StatefulSets. The rules of this
+ * package read it. Its methods only compute answers and steps, and change nothing.
  *
- * @param replicas the size of the replicas' StatefulSet
+ * <p>The voters run in one StatefulSet. An optional second one runs the cluster's replicas, which
+ * are learners that serve clients. A value is null if the API server was not asked for it, or did
+ * not respond.
+ *
+ * @param names the names and URLs of the pods
+ * @param size the number of pods in the voters' StatefulSet
+ * @param record the content of the cluster's ConfigMap
+ * @param replicas the wanted number of pods in the second StatefulSet
  */
 record SetState(
         PodNames names,
@@ -22,8 +30,8 @@ record SetState(
 
     /** The URLs of the other pods that are worth asking. It is a guess if the size is unknown. */
     List<String> otherUrls() {
-        int span = Math.max(names.own() + 1, size == null ? USUAL_SIZE : size.span());
-        return IntStream.concat(IntStream.range(0, span), replicaPods())
+        int podCount = Math.max(names.own() + 1, size == null ? USUAL_SIZE : size.span());
+        return IntStream.concat(IntStream.range(0, podCount), replicaPods())
                 .filter(pod -> pod != names.own())
                 .mapToObj(names::url)
                 .toList();
@@ -34,14 +42,20 @@ record SetState(
         return IntStream.range(0, replicas == null ? 0 : replicas).map(PodNames::replica);
     }
 
+    /** The report of the pod with this number; null if it has not responded. */
     @Nullable Report report(int pod, Reports reports) {
         return reports.byUrl().get(names.url(pod));
     }
 
-    /** Says which other pods below this ordinal have not reported as pods; null if all have. */
-    @Nullable String silence(int span, Reports reports) {
+    /**
+     * Names the other pods that have reported neither that they wait nor that they run.
+     *
+     * @param podCount the pods from ordinal 0 to below this number are expected to report
+     * @return a reason to wait; null if all have reported
+     */
+    @Nullable String silence(int podCount, Reports reports) {
         List<String> silent =
-                IntStream.range(0, span)
+                IntStream.range(0, podCount)
                         .filter(pod -> pod != names.own())
                         .filter(pod ->
                                 !(report(pod, reports) instanceof Report.Waiting
@@ -51,7 +65,11 @@ record SetState(
         return silent.isEmpty() ? null : "no response from " + String.join(", ", silent);
     }
 
-    /** Adds the first of these pods that waits for a member; null if none does. */
+    /**
+     * Returns the step that adds the first of these pods that asks to join; null if none asks.
+     *
+     * @param vacant the numbers of the pods that have no member
+     */
     Step.@Nullable AddLearner admit(List<Integer> vacant, Survey survey) {
         for (int pod : vacant) {
             long id =
@@ -68,7 +86,10 @@ record SetState(
         return null;
     }
 
-    /** Waits for the first of these pods. */
+    /**
+     * Returns the step to take if none of these pods asks to join. Its reason names the first one.
+     * This method does not block.
+     */
     Step.Wait await(List<Integer> vacant) {
         return new Step.Wait(
                 vacant.isEmpty() ? "" : names.name(vacant.getFirst()) + " has not asked to join");

@@ -15,10 +15,12 @@ import java.util.List;
 record StartRules(Report.Waiting own, String claim, SetState set, Reports reports) {
     sealed interface Verdict {}
 
-    /** Put a new cluster into this record, and become its only member. */
+    /**
+     * The pod should found a cluster: write its ID into this record, and become its only member.
+     */
     record Found(ClusterRecord record) implements Verdict {}
 
-    /** Start as a member of the cluster that this pod describes. */
+    /** The pod should start as a member of the cluster that another pod's report describes. */
     record Join(Report.Running cluster) implements Verdict {}
 
     /** The wanted id was added and removed before this pod noticed. */

@@ -15,8 +15,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * Gathers the facts for the rules of a running pod. A follower does nothing. While nothing changes,
- * the leader surveys the sets every two seconds, and reads the ConfigMap every minute.
+ * Keeps the cluster's members in line with the pods of the StatefulSets. It collects the facts, and
+ * passes them to {@link LeaderRules} on the leader, or to {@link LeaderlessRules} on a member
+ * without a leader. A follower does nothing. While nothing changes, the leader surveys the pods
+ * every two seconds, and reads the ConfigMap every minute.
  */
 public final class StatefulSetReconciler implements Reconciler {
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -69,15 +71,15 @@ public final class StatefulSetReconciler implements Reconciler {
         return pod.inBackground(() -> {
             set =
                     here.own().isLeader()
-                            ? asLeader(here.own().clusterId(), now)
+                            ? readAsLeader(here.own().clusterId(), now)
                             : pod.sizeAndRecord();
             return set.otherUrls();
         });
     }
 
-    private SetState asLeader(long clusterId, long now) {
+    private SetState readAsLeader(long clusterId, long now) {
         SetSize size =
-                now < recordAt || keepRecord(MemberIds.text(clusterId), now)
+                now < recordAt || updateRecord(MemberIds.text(clusterId), now)
                         ? pod.kubernetes.size()
                         : null;
         return new SetState(
@@ -85,10 +87,11 @@ public final class StatefulSetReconciler implements Reconciler {
     }
 
     /**
-     * Records the cluster if the ConfigMap is new, and withdraws a request for a recovery, which
-     * must not lie in wait. Returns whether this is known to be the set's cluster.
+     * Records the cluster if the ConfigMap is new, and clears any request for a recovery, which
+     * could otherwise take effect at a later loss of the quorum. Returns whether this is known to
+     * be the set's cluster.
      */
-    private boolean keepRecord(String id, long now) {
+    private boolean updateRecord(String id, long now) {
         ClusterRecord record = pod.kubernetes.record();
         if (record != null && record.excludes(id)) {
             pod.failBesideOtherCluster(id, record, ends);
@@ -108,10 +111,10 @@ public final class StatefulSetReconciler implements Reconciler {
     public Step decide(Survey survey, long now) {
         surveyAt = now + IDLE_NANOS;
         if (!survey.here().hasLeader()) {
-            lookForLeader(survey);
+            followLeaderlessRules(survey);
         }
         SetSize size = set.size();
-        // A set without replicas is only paused.
+        // A StatefulSet that is scaled to 0 is only paused.
         if (!survey.here().own().isLeader()
                 || !survey.hasQuorum()
                 || size == null
@@ -136,7 +139,7 @@ public final class StatefulSetReconciler implements Reconciler {
                         });
     }
 
-    private void lookForLeader(Survey survey) {
+    private void followLeaderlessRules(Survey survey) {
         switch (new LeaderlessRules(set, survey).decide()) {
             case LeaderlessRules.Removed() -> {
                 pod.removed();
@@ -176,17 +179,17 @@ public final class StatefulSetReconciler implements Reconciler {
         surveyAt = now + (outcome.hasSucceeded() ? 0 : BUSY_NANOS);
         switch (step) {
             case Step.AddLearner add ->
-                    tell(outcome, "add", "added a pod as a learner", pod.names.name(add));
+                    logOutcome(outcome, "add", "added a pod as a learner", pod.names.name(add));
             case Step.Promote(ClusterMember learner) ->
-                    tell(outcome, "promote", "made a pod a voter", pod.names.name(learner));
+                    logOutcome(outcome, "promote", "made a pod a voter", pod.names.name(learner));
             case Step.HandOver(ClusterMember next) ->
-                    tell(
+                    logOutcome(
                             outcome,
                             "hand over to",
                             "handed the leadership to a pod that stays",
                             pod.names.name(next));
             case Step.Remove(ClusterMember gone, String reason) ->
-                    tell(
+                    logOutcome(
                             outcome,
                             "remove",
                             "removed the member of a pod",
@@ -197,7 +200,8 @@ public final class StatefulSetReconciler implements Reconciler {
         }
     }
 
-    private void tell(Outcome outcome, String verb, String success, String name, Object... fields) {
+    private void logOutcome(
+            Outcome outcome, String verb, String success, String name, Object... fields) {
         if (outcome.hasSucceeded()) {
             pod.log.info(
                     success, Stream.concat(Stream.of("pod", name), Stream.of(fields)).toArray());

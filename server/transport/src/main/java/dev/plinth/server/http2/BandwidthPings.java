@@ -7,9 +7,10 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Paces the pings with which grpc-go, and so etcd's client, measures the bandwidth. It sends one
- * when data arrives, unless the last one is still open. At a light load, each response and each
- * watch event would so cost both sides another wake-up, read and write.
+ * Paces the pings with which grpc-go, and so etcd's client, measures the bandwidth. The client
+ * sends a ping whenever data arrives, unless its last ping is unanswered. If the server answered at
+ * once, each response and each watch event of a light load would cost both sides another wake-up,
+ * read and write.
  *
  * <p>The client uses the result only to widen its windows: the more data arrives before the
  * response, the wider. So a long transfer loses nothing. For the connection's event loop.
@@ -18,7 +19,10 @@ final class BandwidthPings {
     /** What grpc-go puts into these pings. Those that check the connection are empty. */
     static final long CONTENT = 0x0204_1010_090e_0707L;
 
-    /** A response waits until this much data has followed the last one, or this much time. */
+    /**
+     * The server answers a ping once it has sent this much data since its last answer, or once
+     * {@link #PAUSE_NANOS} have passed.
+     */
     static final int PAUSE_BYTES = 128 << 10;
 
     static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -42,7 +46,7 @@ final class BandwidthPings {
         this.response = response;
     }
 
-    /** Takes over the response to a ping, or returns false. */
+    /** Answers a bandwidth ping, now or later. Returns false if the caller must answer the ping. */
     boolean take(long content) {
         if (content != CONTENT || timer != null) {
             return false;

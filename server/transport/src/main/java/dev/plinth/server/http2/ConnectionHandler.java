@@ -18,7 +18,10 @@ import org.jspecify.annotations.Nullable;
  * Serves HTTP/2 as the last handler of a connection. The data must start with the client's preface.
  */
 public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
-    /** If a connection has one, it may take each request. It returns null to pass one on. */
+    /**
+     * An optional function that sees each request of a connection before the {@link
+     * RequestHandler}. It returns a listener to handle the request itself, or null to pass it on.
+     */
     public static final AttributeKey<
                     BiFunction<ServerStream, RequestHead, @Nullable StreamListener>>
             SCREEN = AttributeKey.valueOf("screen");

@@ -14,12 +14,13 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Bounds what some connections hold together, and no call is charged for. Above the limit, the
- * owner that holds the most loses its largest connection. So one owner alone may use everything,
- * and one within its equal share loses nothing.
+ * Limits the memory that a set of connections holds outside of the calls' memory budget, such as
+ * headers, incomplete frames and unsent output. Each connection has an owner, such as a keyspace.
+ * Above the limit, the owner that holds the most loses its largest connection. So one owner alone
+ * may use everything, and one within its equal share loses nothing.
  *
- * <p>It closes connections, because one that is not read keeps what it has, and stops the streams
- * that could free it. Thread-safe.
+ * <p>It closes connections instead of pausing them. A paused connection would keep its memory, and
+ * the streams that could free it would stop too. Thread-safe.
  */
 public final class ConnectionMemory {
     /** The connections of one owner that hold something. Guarded by the memory's lock. */
@@ -33,7 +34,9 @@ public final class ConnectionMemory {
     private final Map<Object, Holdings> owners = new HashMap<>();
     private long heldBytes;
 
-    /** What the connections hold that were cut, until their event loops have freed it. */
+    /**
+     * The memory of each connection that was closed for the limit, until its event loop frees it.
+     */
     private final Map<ConnectionMeter, Long> leaving = new HashMap<>();
 
     private volatile long leavingBytes;
@@ -50,7 +53,7 @@ public final class ConnectionMemory {
      * Counts a connection that was just accepted, and what TLS keeps for it if it has TLS. Once the
      * handshake is done, {@link #add} or {@link #exempt} follows. Only on its event loop.
      *
-     * @param owner that of all connections whose real one is not known yet
+     * @param owner the shared owner of all connections whose real owner is not known yet
      */
     public void addNew(Channel connection, Object owner) {
         TlsBacklog tls = new TlsBacklog();
@@ -78,7 +81,8 @@ public final class ConnectionMemory {
      * Counts a connection until it closes. Call this before it gets the handlers of its protocol.
      *
      * @param owner compared by {@code equals}
-     * @param areCallsCharged whether a gRPC call that stays open has paid for itself elsewhere
+     * @param areCallsCharged whether the memory budget charges the connection's open gRPC calls, so
+     *     that their streams need not count here
      */
     public void add(Channel connection, Object owner, boolean areCallsCharged) {
         ChannelPipeline pipeline = connection.pipeline();
@@ -102,7 +106,7 @@ public final class ConnectionMemory {
             if (leaving.containsKey(meter)) {
                 return;
             }
-            set(meter, bytes);
+            setHeldBytes(meter, bytes);
             if (heldBytes > limitBytes) {
                 victims = new ArrayList<>();
                 while (heldBytes > limitBytes) {
@@ -120,7 +124,7 @@ public final class ConnectionMemory {
         meter.cut();
     }
 
-    private void set(ConnectionMeter meter, long bytes) {
+    private void setHeldBytes(ConnectionMeter meter, long bytes) {
         Holdings holdings = owners.computeIfAbsent(meter.owner, _ -> new Holdings());
         Long before =
                 bytes == 0
@@ -136,12 +140,13 @@ public final class ConnectionMemory {
 
     @SuppressWarnings("NonAtomicVolatileUpdate") // under the lock
     private ConnectionMeter dropLargest() {
-        Holdings richest =
+        Holdings largestOwner =
                 Collections.max(owners.values(), Comparator.comparingLong(each -> each.bytes));
-        var largest = Collections.max(richest.connections.entrySet(), Map.Entry.comparingByValue());
+        var largest =
+                Collections.max(largestOwner.connections.entrySet(), Map.Entry.comparingByValue());
         ConnectionMeter meter = largest.getKey();
         long bytes = largest.getValue();
-        set(meter, 0);
+        setHeldBytes(meter, 0);
         leaving.put(meter, bytes);
         leavingBytes += bytes;
         return meter;
@@ -168,7 +173,7 @@ public final class ConnectionMemory {
     /** The connection has closed, and has freed its memory. */
     @SuppressWarnings("NonAtomicVolatileUpdate") // under the lock
     synchronized void remove(ConnectionMeter meter) {
-        set(meter, 0);
+        setHeldBytes(meter, 0);
         Long bytes = leaving.remove(meter);
         if (bytes != null) {
             leavingBytes -= bytes;

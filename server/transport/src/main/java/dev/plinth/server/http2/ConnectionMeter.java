@@ -18,17 +18,22 @@ import org.jspecify.annotations.Nullable;
  * Tells the {@link ConnectionMemory} what a connection of any protocol holds. It is the handler
  * next to the socket, and belongs to the event loop.
  *
- * <p>It adds a few fields after each read and each flush. While the connection holds little, it
- * allocates nothing, takes no lock and has no timer.
+ * <p>It sums up a few counters after each read and each flush. While the connection holds little,
+ * it allocates nothing, takes no lock and has no timer.
  */
 public final class ConnectionMeter extends ChannelDuplexHandler {
-    /** Use counts in whole steps. Less than one is a part of the price of any connection. */
+    /**
+     * Memory is rounded down to a multiple of this. Any connection may hold less without counting.
+     */
     static final int STEP_BYTES = 8 << 10;
 
-    /** No event tells that a handler or the socket has taken something. */
+    /** How often to count again. No event says that a handler or the socket has freed memory. */
     static final long RECOUNT_MILLIS = 250;
 
-    /** Only a response makes more wait for the socket, and its call is charged for that. */
+    /**
+     * The most unsent output that counts. More can only come from a response, and the memory budget
+     * charges its call for that.
+     */
     private static final int OUTPUT_BYTES_MAX = 128 << 10;
 
     /** What a buffer that waits for the socket may take besides twice its content. */
@@ -45,7 +50,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
 
     private long reportedBytes;
     private boolean isRecountPlanned;
-    private boolean hasLeft;
+    private boolean isRemoved;
     private volatile boolean isCut;
 
     ConnectionMeter(
@@ -83,8 +88,8 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     }
 
     /**
-     * Counts all of a response that no call is charged for, until it is sent. Only on the event
-     * loop.
+     * Counts the whole of a response until it is sent. Use this if the memory budget charges no
+     * call for the response. Only on the event loop.
      */
     public static void includeUntil(ChannelFuture sent, int responseBytes) {
         int more = responseBytes - OUTPUT_BYTES_MAX;
@@ -119,10 +124,15 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         boolean isWasteful =
                 message instanceof ByteBuf bytes
                         && bytes.capacity() > BUFFER_BYTES + 2L * bytes.readableBytes();
-        var _ = ctx.write(isWasteful && isBackedUp() ? trim((ByteBuf) message) : message, promise);
+        var _ =
+                ctx.write(
+                        isWasteful && isBackedUp()
+                                ? copyToSmallerBuffer((ByteBuf) message)
+                                : message,
+                        promise);
     }
 
-    private ByteBuf trim(ByteBuf bytes) {
+    private ByteBuf copyToSmallerBuffer(ByteBuf bytes) {
         try {
             return channel.alloc().ioBuffer(bytes.readableBytes()).writeBytes(bytes);
         } finally {
@@ -147,7 +157,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     }
 
     void count() {
-        if (hasLeft || isCut) {
+        if (isRemoved || isCut) {
             return;
         }
         long bytes = longResponseBytes;
@@ -190,7 +200,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     /** If the connection has closed, the other handlers have learned that by now. */
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
-        hasLeft = true;
+        isRemoved = true;
         // A planned recount must not keep the handlers in memory.
         parts.clear();
         memory.remove(this);

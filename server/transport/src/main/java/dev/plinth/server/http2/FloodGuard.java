@@ -11,7 +11,9 @@ import java.util.concurrent.TimeUnit;
  * the protocol, so that the server must reset their stream. Other clients share the event loop.
  */
 final class FloodGuard {
-    /** Most useless frames that a client may send on a connection within a second. */
+    /**
+     * The maximum number of useless frames that a client may send on a connection within a second.
+     */
     static final int USELESS_FRAMES_MAX = 1000;
 
     /**
@@ -20,8 +22,8 @@ final class FloodGuard {
     static final int VIOLATION_WEIGHT = 10;
 
     /**
-     * Most frames besides responses that may wait while the client does not read from its socket.
-     * These are resets, window updates, and the responses to pings and settings.
+     * The maximum number of control frames that may wait while the client does not read from its
+     * socket. These are resets, window updates, and the responses to pings and settings.
      */
     static final int UNREAD_RESPONSES_MAX = 10_000;
 

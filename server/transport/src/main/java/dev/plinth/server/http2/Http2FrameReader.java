@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  *  +------------+----------+-----------+------------+---------+
  * </pre>
  *
- * <p>A frame is read where it is. If it arrives in several reads, data is passed on in parts, and
- * other frames are copied.
+ * <p>A complete frame is read in place, without a copy. If it arrives in several reads, data is
+ * passed on in parts, and other frames are copied.
  */
 final class Http2FrameReader {
     /** Receives the frames. Buffers are valid only during the call. */
@@ -63,7 +63,7 @@ final class Http2FrameReader {
 
         void windowUpdate(int streamId, int increment) throws Http2Exception;
 
-        /** A frame that has brought nothing. */
+        /** Reports a frame without any content or effect, which may be part of a flood. */
         void useless() throws Http2Exception;
     }
 
@@ -110,25 +110,25 @@ final class Http2FrameReader {
         }
         while (in.isReadable()) {
             if (missingDataBytes > 0) {
-                dataPart(in);
+                readDataPart(in);
             } else if (partial != null) {
-                complete(partial, in);
+                continuePartialFrame(partial, in);
             } else if (missingBytes(in) <= 0) {
-                frame(in);
+                readFrame(in);
             } else if (!beginsData(in)) {
                 partial = allocator.ioBuffer(in.readableBytes() + missingBytes(in)).writeBytes(in);
             }
         }
     }
 
-    private void complete(ByteBuf begun, ByteBuf in) throws Http2Exception {
+    private void continuePartialFrame(ByteBuf begun, ByteBuf in) throws Http2Exception {
         begun.writeBytes(in, Math.min(missingBytes(begun), in.readableBytes()));
         boolean isWhole = missingBytes(begun) == 0;
         if (isWhole || (begun.readableBytes() == FRAME_HEADER_LENGTH && beginsData(begun))) {
             partial = null;
             try {
                 if (isWhole) {
-                    frame(begun);
+                    readFrame(begun);
                 }
             } finally {
                 begun.release();
@@ -157,7 +157,7 @@ final class Http2FrameReader {
         return true;
     }
 
-    private void dataPart(ByteBuf in) throws Http2Exception {
+    private void readDataPart(ByteBuf in) throws Http2Exception {
         int limit = in.writerIndex();
         int length = Math.min(missingDataBytes, in.readableBytes());
         int end = in.readerIndex() + length;
@@ -178,7 +178,7 @@ final class Http2FrameReader {
         return FRAME_HEADER_LENGTH + length - bytes;
     }
 
-    private void frame(ByteBuf in) throws Http2Exception {
+    private void readFrame(ByteBuf in) throws Http2Exception {
         int start = in.readerIndex();
         int limit = in.writerIndex();
         int lengthAndType = in.getInt(start);
@@ -187,18 +187,18 @@ final class Http2FrameReader {
         int end = start + FRAME_HEADER_LENGTH + (lengthAndType >>> Byte.SIZE);
         // Narrowing the buffer to the payload saves a slice for each frame.
         in.setIndex(start + FRAME_HEADER_LENGTH, end);
-        payload((byte) lengthAndType, flags, streamId, in);
+        readPayload((byte) lengthAndType, flags, streamId, in);
         in.setIndex(end, limit);
     }
 
-    private void payload(byte type, int flags, int streamId, ByteBuf in) throws Http2Exception {
+    private void readPayload(byte type, int flags, int streamId, ByteBuf in) throws Http2Exception {
         check(hasSettings || type == Http2FrameTypes.SETTINGS, "first frame is not SETTINGS");
         ByteBuf begun = block;
         if (begun != null) {
             check(
                     type == Http2FrameTypes.CONTINUATION && streamId == blockStream,
                     "header block is interrupted");
-            continuation(begun, flags, in);
+            readContinuation(begun, flags, in);
         } else if (type == Http2FrameTypes.DATA) {
             int windowBytes = in.readableBytes();
             removePadding(flags, in);
@@ -206,7 +206,7 @@ final class Http2FrameReader {
         } else if (type == Http2FrameTypes.HEADERS) {
             headers(flags, streamId, in);
         } else {
-            control(type, flags, streamId, in);
+            readControlFrame(type, flags, streamId, in);
         }
     }
 
@@ -235,7 +235,7 @@ final class Http2FrameReader {
         }
     }
 
-    private void continuation(ByteBuf begun, int flags, ByteBuf in) throws Http2Exception {
+    private void readContinuation(ByteBuf begun, int flags, ByteBuf in) throws Http2Exception {
         if (begun.readableBytes() + in.readableBytes() > BLOCK_BYTES_MAX) {
             throw connectionError(ENHANCE_YOUR_CALM, "headers are too long");
         }
@@ -253,7 +253,8 @@ final class Http2FrameReader {
         }
     }
 
-    private void control(byte type, int flags, int streamId, ByteBuf in) throws Http2Exception {
+    private void readControlFrame(byte type, int flags, int streamId, ByteBuf in)
+            throws Http2Exception {
         int length = in.readableBytes();
         boolean isResponse = (flags & Http2Flags.ACK) != 0;
         switch (type) {

@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Collects the frames for a client, and passes them to the socket together. Short frames share a
- * buffer, and a {@link ServerStream#newChunk chunk} becomes a frame where it is. Each buffer fits
- * into one TLS record, so TLS need not copy them together. For the connection's event loop.
+ * buffer, and a {@link ServerStream#newChunk chunk} becomes a frame without a copy. Each buffer
+ * fits into one TLS record, so TLS need not copy them together. For the connection's event loop.
  */
 final class Http2FrameWriter {
     private static final int BUFFER_BYTES_MIN = 512;
@@ -35,7 +35,7 @@ final class Http2FrameWriter {
     private final ChannelHandlerContext ctx;
 
     /** The blocks whose frequent header is in the client's table, the oldest first. */
-    private final List<HeaderBlock> kept = new ArrayList<>();
+    private final List<HeaderBlock> blocksInTable = new ArrayList<>();
 
     private boolean usesTable = true;
 
@@ -73,14 +73,15 @@ final class Http2FrameWriter {
             return;
         }
         flags |= Http2Flags.END_HEADERS;
-        int position = kept.indexOf(block);
+        int position = blocksInTable.indexOf(block);
         if (position >= 0) {
-            begin(frequentAt + 1, Http2FrameTypes.HEADERS, flags, streamId)
+            beginFrame(frequentAt + 1, Http2FrameTypes.HEADERS, flags, streamId)
                     .writeBytes(block.bytes, 0, frequentAt)
-                    .writeByte(INDEXED | (NEWEST_INDEX + kept.size() - 1 - position));
+                    .writeByte(INDEXED | (NEWEST_INDEX + blocksInTable.size() - 1 - position));
         } else {
-            kept.add(block);
-            ByteBuf frame = begin(block.bytes.length, Http2FrameTypes.HEADERS, flags, streamId);
+            blocksInTable.add(block);
+            ByteBuf frame =
+                    beginFrame(block.bytes.length, Http2FrameTypes.HEADERS, flags, streamId);
             int start = frame.writerIndex();
             frame.writeBytes(block.bytes).setByte(start + frequentAt, LITERAL_TO_KEEP);
         }
@@ -100,8 +101,8 @@ final class Http2FrameWriter {
             int end = at + length == bytes.length ? Http2Flags.END_HEADERS : 0;
             ByteBuf frame =
                     at == 0
-                            ? begin(length, Http2FrameTypes.HEADERS, flags | end, streamId)
-                            : begin(length, Http2FrameTypes.CONTINUATION, end, streamId);
+                            ? beginFrame(length, Http2FrameTypes.HEADERS, flags | end, streamId)
+                            : beginFrame(length, Http2FrameTypes.CONTINUATION, end, streamId);
             frame.writeBytes(bytes, at, length);
             at += length;
         } while (at < bytes.length);
@@ -121,12 +122,12 @@ final class Http2FrameWriter {
         if (present == null
                 || dataStream != streamId
                 || present.writerIndex() + length > RECORD_BYTES) {
-            ByteBuf frame = begin(length, Http2FrameTypes.DATA, 0, streamId);
+            ByteBuf frame = beginFrame(length, Http2FrameTypes.DATA, 0, streamId);
             dataStream = streamId;
             dataAt = frame.writerIndex() - FRAME_HEADER_LENGTH;
             return frame;
         }
-        return room(length).setMedium(dataAt, present.getUnsignedMedium(dataAt) + length);
+        return bufferWithRoom(length).setMedium(dataAt, present.getUnsignedMedium(dataAt) + length);
     }
 
     /** Takes over a buffer that has room for a frame's header before its data. */
@@ -134,30 +135,31 @@ final class Http2FrameWriter {
         int end = chunk.writerIndex();
         int length = chunk.readableBytes();
         header(chunk.clear(), length, Http2FrameTypes.DATA, 0, streamId).writerIndex(end);
-        passOn();
+        writeBufferToChannel();
         out = chunk;
-        passOn();
+        writeBufferToChannel();
     }
 
     void endOfData(int streamId) {
-        var _ = begin(0, Http2FrameTypes.DATA, Http2Flags.END_STREAM, streamId);
+        var _ = beginFrame(0, Http2FrameTypes.DATA, Http2Flags.END_STREAM, streamId);
     }
 
     void reset(int streamId, Http2Error reason) {
-        begin(Integer.BYTES, Http2FrameTypes.RST_STREAM, 0, streamId).writeInt((int) reason.code());
+        beginFrame(Integer.BYTES, Http2FrameTypes.RST_STREAM, 0, streamId)
+                .writeInt((int) reason.code());
     }
 
     void windowUpdate(int streamId, int increment) {
-        begin(Integer.BYTES, Http2FrameTypes.WINDOW_UPDATE, 0, streamId).writeInt(increment);
+        beginFrame(Integer.BYTES, Http2FrameTypes.WINDOW_UPDATE, 0, streamId).writeInt(increment);
     }
 
     void ping(boolean isResponse, long content) {
-        begin(Long.BYTES, Http2FrameTypes.PING, isResponse ? Http2Flags.ACK : 0, 0)
+        beginFrame(Long.BYTES, Http2FrameTypes.PING, isResponse ? Http2Flags.ACK : 0, 0)
                 .writeLong(content);
     }
 
     void settings(int streamsMax, int streamWindow, int headerBytesMax) {
-        begin(3 * Http2CodecUtil.SETTING_ENTRY_LENGTH, Http2FrameTypes.SETTINGS, 0, 0)
+        beginFrame(3 * Http2CodecUtil.SETTING_ENTRY_LENGTH, Http2FrameTypes.SETTINGS, 0, 0)
                 .writeShort(Http2CodecUtil.SETTINGS_MAX_CONCURRENT_STREAMS)
                 .writeInt(streamsMax)
                 .writeShort(Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE)
@@ -167,41 +169,41 @@ final class Http2FrameWriter {
     }
 
     void settingsResponse() {
-        var _ = begin(0, Http2FrameTypes.SETTINGS, Http2Flags.ACK, 0);
+        var _ = beginFrame(0, Http2FrameTypes.SETTINGS, Http2Flags.ACK, 0);
     }
 
     void goAway(int lastStreamId, Http2Error reason, String text) {
         byte[] bytes = text.getBytes(StandardCharsets.US_ASCII);
-        begin(2 * Integer.BYTES + bytes.length, Http2FrameTypes.GO_AWAY, 0, 0)
+        beginFrame(2 * Integer.BYTES + bytes.length, Http2FrameTypes.GO_AWAY, 0, 0)
                 .writeInt(lastStreamId)
                 .writeInt((int) reason.code())
                 .writeBytes(bytes);
     }
 
     /** Writes the header of a frame. Returns a buffer with room for the payload. */
-    private ByteBuf begin(int length, byte type, int flags, int streamId) {
+    private ByteBuf beginFrame(int length, byte type, int flags, int streamId) {
         dataStream = 0;
-        return header(room(FRAME_HEADER_LENGTH + length), length, type, flags, streamId);
+        return header(bufferWithRoom(FRAME_HEADER_LENGTH + length), length, type, flags, streamId);
     }
 
     private static ByteBuf header(ByteBuf to, int length, byte type, int flags, int streamId) {
         return to.writeInt(length << Byte.SIZE | type).writeByte(flags).writeInt(streamId);
     }
 
-    private ByteBuf room(int bytes) {
+    private ByteBuf bufferWithRoom(int bytes) {
         ByteBuf present = out;
         if (present != null && present.writerIndex() + bytes <= RECORD_BYTES) {
             // Growing in one step copies the frames so far only once.
             return present.isWritable(bytes) ? present : present.capacity(RECORD_BYTES);
         }
-        passOn();
+        writeBufferToChannel();
         int usual = needsFlush ? RECORD_BYTES : BUFFER_BYTES_MIN;
         ByteBuf next = ctx.alloc().ioBuffer(Math.max(bytes, usual));
         out = next;
         return next;
     }
 
-    private void passOn() {
+    private void writeBufferToChannel() {
         ByteBuf full = out;
         if (full != null) {
             out = null;
@@ -212,7 +214,7 @@ final class Http2FrameWriter {
 
     /** Sends all frames, as far as the socket accepts them. */
     void flush() {
-        passOn();
+        writeBufferToChannel();
         if (needsFlush) {
             needsFlush = false;
             ctx.flush();

@@ -29,7 +29,7 @@ final class KeepAlive {
     private final Runnable giveUp;
     private @Nullable Future<?> timer;
     private long heardNanos;
-    private boolean isAsking;
+    private boolean isPingUnanswered;
     private long lastPingNanos;
     private long turnsAtLastPing = -1;
     private int strikes;
@@ -50,29 +50,29 @@ final class KeepAlive {
         this.giveUp = giveUp;
         heard();
         if (settings.silenceNanos() > 0 && settings.pingResponseNanos() > 0) {
-            check();
+            checkSilence();
         }
     }
 
     /** Call this when the client has sent anything. That also counts as the response to a ping. */
     void heard() {
         heardNanos = clock.nanoTime();
-        isAsking = false;
+        isPingUnanswered = false;
     }
 
-    private void check() {
-        if (isAsking) {
+    private void checkSilence() {
+        if (isPingUnanswered) {
             giveUp.run();
             return;
         }
         long silentNanos = clock.nanoTime() - heardNanos;
         long nanos = Math.max(settings.silenceNanos(), SILENCE_NANOS_MIN) - silentNanos;
         if (nanos <= 0) {
-            isAsking = true;
+            isPingUnanswered = true;
             ping.run();
             nanos = settings.pingResponseNanos();
         }
-        timer = loop.schedule(this::check, nanos, TimeUnit.NANOSECONDS);
+        timer = loop.schedule(this::checkSilence, nanos, TimeUnit.NANOSECONDS);
     }
 
     /**

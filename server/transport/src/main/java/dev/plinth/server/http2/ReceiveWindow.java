@@ -6,12 +6,15 @@ final class ReceiveWindow {
     static final int STREAM_BYTES = 1 << 20;
 
     /**
-     * The same if requests may have to wait for memory, since each that waits holds this much. It
-     * is the window with which HTTP/2 starts.
+     * A stream's window if requests may have to wait for memory. It is small, because each waiting
+     * request holds this much. HTTP/2 starts with a window of this size.
      */
     static final int NARROW_STREAM_BYTES = 65_535;
 
-    /** The same for all requests of a connection. So one that is not read stops no others. */
+    /**
+     * The window that all requests of a connection share. It is larger than a stream's, so a
+     * request that the server does not read stops no others.
+     */
     static final int CONNECTION_BYTES = 4 << 20;
 
     /**

@@ -8,7 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The parts of a response that are not framed yet. Any thread adds to it, and the event loop takes
- * from it, under this object's lock. It is a part of its stream, which saves each call an object.
+ * from it, under this object's lock. {@link ServerStream} extends this class, which saves each call
+ * an object.
  *
  * <p>Short messages are encoded into arrays, and share one when they wait together. Long ones are
  * in Netty's pooled memory, so that clients that do not read cannot fill the heap. Bytes that many
@@ -18,12 +19,15 @@ abstract sealed class SendQueue permits ServerStream {
     /** The queue is ready for more while it holds less than this. */
     static final int READY_BYTES = 32 << 10;
 
-    /** The same for a stream that opens beside {@link #ROOMY_STREAMS_MAX} others or more. */
+    /**
+     * Replaces {@link #READY_BYTES} for a stream that opens while its connection has at least
+     * {@link #ROOMY_STREAMS_MAX} other streams.
+     */
     static final int CROWDED_READY_BYTES = 4 << 10;
 
     static final int ROOMY_STREAMS_MAX = 256;
 
-    /** The same after {@link #keepShort}. */
+    /** Replaces {@link #READY_BYTES} after {@link #keepShort}. */
     static final int SHORT_READY_BYTES = 1 << 10;
 
     /** What is left to do after {@link #drain}. */
@@ -124,7 +128,7 @@ abstract sealed class SendQueue permits ServerStream {
     public final synchronized void keepShort() {
         isKeptShort = true;
         readyBytes = SHORT_READY_BYTES;
-        count(0);
+        addToWaitingBytes(0);
     }
 
     final long waitingBytes() {
@@ -138,13 +142,13 @@ abstract sealed class SendQueue permits ServerStream {
         }
     }
 
-    /** Adds the rest of the response. Returns the same as {@link #announce}. */
+    /** Adds the rest of the response. Returns whether the caller must wake the event loop. */
     synchronized boolean addRest(@Nullable HeaderBlock headers, byte[] body, HeaderBlock trailers) {
         if (isComplete) {
             return false;
         }
         isComplete = true;
-        count(body.length);
+        addToWaitingBytes(body.length);
         if (first == null && headers != null) {
             wholeHeaders = headers;
             wholeBody = body;
@@ -187,14 +191,14 @@ abstract sealed class SendQueue permits ServerStream {
             part.end = length;
             append(part);
         }
-        count(length);
+        addToWaitingBytes(length);
     }
 
     /** Adds an array from an offset to its end, without copying it. */
     synchronized void addShared(byte[] array, int offset) {
         if (!isComplete) {
             append(new Bytes(array, offset));
-            count(array.length - offset);
+            addToWaitingBytes(array.length - offset);
         }
     }
 
@@ -209,7 +213,7 @@ abstract sealed class SendQueue permits ServerStream {
             content.release();
         } else {
             append(new Buffer(content, isWholeFrame));
-            count(content.readableBytes());
+            addToWaitingBytes(content.readableBytes());
         }
     }
 
@@ -222,7 +226,7 @@ abstract sealed class SendQueue permits ServerStream {
         last = part;
     }
 
-    private void count(int more) {
+    private void addToWaitingBytes(int more) {
         long sum = bytes + more;
         if (isKeptShort) {
             readyBytes = sum < readyBytes ? SHORT_READY_BYTES : 1;
@@ -296,7 +300,7 @@ abstract sealed class SendQueue permits ServerStream {
             }
         }
         drainedBytes = bytesMax - left;
-        count(-drainedBytes);
+        addToWaitingBytes(-drainedBytes);
         hasBecomeReady = wasFull && isReady();
         wasFull &= !hasBecomeReady;
         first = part;

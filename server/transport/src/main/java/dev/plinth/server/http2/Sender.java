@@ -30,12 +30,12 @@ final class Sender implements Runnable {
     private final StreamList turns = new StreamList();
 
     /** Streams whose turn came while the connection's window was closed. They go first. */
-    private final StreamList starved = new StreamList();
+    private final StreamList awaitingWindow = new StreamList();
 
     /** The streams that other threads have reported. Guarded by this object's lock. */
     private List<ServerStream> woken = new ArrayList<>();
 
-    /** Whether {@link #run} will come. Written with the lock held. */
+    /** Whether a call of {@link #run} is pending. Written with the lock held. */
     private volatile boolean isDue;
 
     private List<ServerStream> spare = new ArrayList<>();
@@ -165,7 +165,7 @@ final class Sender implements Runnable {
         try {
             takeWoken();
             for (int sent = 0; sent < ROUND_BYTES && channel.isWritable(); ) {
-                ServerStream stream = mayFeedStarved() ? starved.poll() : turns.poll();
+                ServerStream stream = hasWindowForWaiting() ? awaitingWindow.poll() : turns.poll();
                 if (stream == null) {
                     break;
                 }
@@ -179,14 +179,14 @@ final class Sender implements Runnable {
         } finally {
             isRunning = false;
         }
-        if ((!turns.isEmpty() || mayFeedStarved()) && channel.isWritable() && becomeDue()) {
+        if ((!turns.isEmpty() || hasWindowForWaiting()) && channel.isWritable() && becomeDue()) {
             // Unlike a plain task, a scheduled one lets the loop look at its sockets first.
             var _ = channel.eventLoop().schedule(this, 0, TimeUnit.NANOSECONDS);
         }
     }
 
-    private boolean mayFeedStarved() {
-        return window > 0 && !starved.isEmpty();
+    private boolean hasWindowForWaiting() {
+        return window > 0 && !awaitingWindow.isEmpty();
     }
 
     private void takeWoken() {
@@ -225,7 +225,7 @@ final class Sender implements Runnable {
                 stream.isStalled = true;
                 onStall.accept(stream);
             } else {
-                (window > 0 ? turns : starved).add(stream);
+                (window > 0 ? turns : awaitingWindow).add(stream);
             }
         }
         if (stream.hasBecomeReady && !stream.isClosed && stream.listener != null) {

@@ -98,10 +98,11 @@ final class ServerConnection implements Http2FrameReader.Listener {
         this.requests = requests;
         this.in = new Http2FrameReader(ctx.alloc(), this);
         this.out = new Http2FrameWriter(ctx);
-        this.pings = new BandwidthPings(ctx.executor(), clock, this::endMeasurement);
+        this.pings = new BandwidthPings(ctx.executor(), clock, this::answerBandwidthPing);
         this.sender = new Sender(ctx.channel(), out, pings, this::responseEnded, this::park);
         this.floodGuard = new FloodGuard(clock);
-        this.keepAlive = new KeepAlive(settings, ctx.executor(), clock, () -> ask(0), this::cut);
+        this.keepAlive =
+                new KeepAlive(settings, ctx.executor(), clock, () -> sendPing(0), this::cut);
         this.meter = ConnectionMeter.of(ctx.channel());
         ConnectionMeter.include(ctx.channel(), () -> streamBytes + in.heldBytes());
         out.settings(streamsMax, streamWindowBytes, RequestHead.BYTES_MAX);
@@ -189,14 +190,14 @@ final class ServerConnection implements Http2FrameReader.Listener {
         }
     }
 
-    /** See {@link ServerStream#chargedExcept}. */
+    /** Counts only this many bytes for a stream whose call the memory budget charges. */
     void chargedExcept(ServerStream stream, int bytes) {
         if ((meter == null || meter.areCallsCharged) && !stream.isClosed) {
             setUncharged(stream, bytes);
         }
     }
 
-    /** See {@link ServerStream#countResponse}. */
+    /** Counts a stream's unsent response toward the {@link ConnectionMemory}. */
     void countResponse(ServerStream stream) {
         if (meter != null && !stream.isClosed) {
             setUncharged(stream, Math.toIntExact(stream.unchargedBytes + stream.waitingBytes()));
@@ -244,7 +245,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
             useless();
         }
         if (stream == null) {
-            free(windowBytes);
+            reopenConnectionWindow(windowBytes);
             // Otherwise, the client has sent this before it learned that the stream is over.
             if (recent.isSkipped(streamId)) {
                 refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
@@ -273,8 +274,9 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     /**
-     * A handler reads no more requests while its client reads no responses, which may last for
-     * ever. So what such a stream holds must not close the window for the other streams.
+     * Stops counting a stream's unconsumed bytes against the connection's window. A handler reads
+     * no more requests while its client reads no responses, which may last for ever. The other
+     * streams must be able to go on meanwhile.
      */
     private void park(ServerStream stream) {
         int bytes = stream.heldBytes - stream.parkedBytes;
@@ -283,7 +285,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         } else {
             stream.parkedBytes += bytes;
             parkedBytes += bytes;
-            free(bytes);
+            reopenConnectionWindow(bytes);
         }
     }
 
@@ -312,30 +314,30 @@ final class ServerConnection implements Http2FrameReader.Listener {
         stream.heldBytes -= bytes;
         streamBytes -= bytes;
         if (!stream.hasRequestEnded) {
-            grant(stream.id, stream.receiveWindow().free(bytes));
+            sendWindowUpdate(stream.id, stream.receiveWindow().free(bytes));
         }
-        free(stream, bytes);
+        reopenConnectionWindow(stream, bytes);
     }
 
     void expect(ServerStream stream, int bytes) {
         if (!stream.isClosed && !stream.hasRequestEnded) {
-            grant(stream.id, stream.receiveWindow().expect(bytes));
+            sendWindowUpdate(stream.id, stream.receiveWindow().expect(bytes));
         }
     }
 
     /** Returns a stream's bytes to the connection's window, unless they are parked. */
-    private void free(ServerStream stream, int bytes) {
+    private void reopenConnectionWindow(ServerStream stream, int bytes) {
         int parked = Math.min(bytes, stream.parkedBytes);
         stream.parkedBytes -= parked;
         parkedBytes -= parked;
-        free(bytes - parked);
+        reopenConnectionWindow(bytes - parked);
     }
 
-    private void free(int bytes) {
-        grant(0, window.free(bytes));
+    private void reopenConnectionWindow(int bytes) {
+        sendWindowUpdate(0, window.free(bytes));
     }
 
-    private void grant(int streamId, int bytes) {
+    private void sendWindowUpdate(int streamId, int bytes) {
         if (bytes > 0 && state != State.ENDED) {
             floodGuard.countResponse(channel().isWritable());
             out.windowUpdate(streamId, bytes);
@@ -397,12 +399,12 @@ final class ServerConnection implements Http2FrameReader.Listener {
         }
     }
 
-    private void endMeasurement() {
+    private void answerBandwidthPing() {
         out.ping(true, BandwidthPings.CONTENT);
         sender.writable();
     }
 
-    private void ask(long content) {
+    private void sendPing(long content) {
         out.ping(false, content);
         sender.flushSoon();
     }
@@ -448,7 +450,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         extraHeaderBytes -= stream.extraHeaderBytes;
         streamBytes -= stream.heldBytes + stream.unchargedBytes;
         sender.forget(stream);
-        free(stream, stream.heldBytes);
+        reopenConnectionWindow(stream, stream.heldBytes);
         if (stream.listener != null) {
             stream.listener.closed(stream.hasResponseEnded);
         }
@@ -464,7 +466,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         if (state == State.OPEN) {
             state = State.WARNED;
             out.goAway(Integer.MAX_VALUE, NO_ERROR, SHUTDOWN);
-            ask(LAST_PING);
+            sendPing(LAST_PING);
         }
     }
 
@@ -473,7 +475,10 @@ final class ServerConnection implements Http2FrameReader.Listener {
         out.goAway(acceptedStream, NO_ERROR, SHUTDOWN);
     }
 
-    /** See {@link ConnectionHandler#drain}. */
+    /**
+     * Takes the next step toward the connection's end, for {@link ConnectionHandler#drain}. Returns
+     * whether it has ended.
+     */
     boolean drain(boolean isLate) {
         if (!isDrained) {
             isDrained = true;

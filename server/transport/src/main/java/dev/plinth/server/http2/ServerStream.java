@@ -9,10 +9,14 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A request and its response on a connection.
+ * One HTTP/2 stream: a request and its response.
  *
  * <p>Any thread may write the response, and never waits for the client. Nothing is sent before
  * {@link #flush}. Whatever is written after the end of the response, or of the stream, is dropped.
+ *
+ * <p>The memory that a stream holds is counted in one of two places. A gRPC call may be
+ * <i>charged</i> for it in the member's memory budget. All other memory counts toward the limit of
+ * the {@link ConnectionMemory}.
  */
 public final class ServerStream extends SendQueue {
     /** So much data makes a frame that fills a TLS record. */
@@ -37,19 +41,29 @@ public final class ServerStream extends SendQueue {
     /** Null until the request's handler has returned it. */
     @Nullable StreamListener listener;
 
-    /** Null as long as the request needs none. Most end with their first frame. */
+    /** Created when it is first needed. Most requests end with their first frame, and need none. */
     private @Nullable ReceiveWindow receiveWindow;
 
     /** Bytes of the body that the listener has received but not consumed. */
     int heldBytes;
 
-    /** How many of those no longer count against the connection's window. */
+    /**
+     * The part of {@link #heldBytes} that no longer counts against the connection's window, because
+     * the client does not read this stream's response.
+     */
     int parkedBytes;
 
-    /** What else it holds that no call is charged for. */
+    /**
+     * The memory that counts toward the {@link ConnectionMemory} in addition to {@link #heldBytes}.
+     * At first, that is the stream's objects and headers. {@link #chargedExcept} and {@link
+     * #countResponse} change it.
+     */
     int unchargedBytes;
 
-    /** The send window minus the size with which the client starts its windows. */
+    /**
+     * The client's window updates for this stream, minus the data sent. Adding the client's initial
+     * window size gives the stream's send window.
+     */
     long sendCredit;
 
     /** How much data it has sent. */
@@ -87,7 +101,10 @@ public final class ServerStream extends SendQueue {
         return receiveWindow;
     }
 
-    /** Counts received bytes. Returns false if the client was not allowed to send them. */
+    /**
+     * Subtracts received bytes from the stream's receive window. Returns false if the client has
+     * sent more than the window allowed.
+     */
     boolean take(int bytes, boolean isLast) {
         // No window starts smaller than a frame.
         return (isLast && receiveWindow == null) || receiveWindow().take(bytes);
@@ -180,32 +197,37 @@ public final class ServerStream extends SendQueue {
     }
 
     /**
-     * From now on, consumed bytes make room only for the connection's other streams. Only on the
-     * event loop.
+     * Stops the client from sending more on this stream than its window allows now, until {@link
+     * #expect}. Consumed bytes still reopen the connection's window, for the other streams. Only on
+     * the event loop.
      */
     public void holdRequest() {
         receiveWindow().hold();
     }
 
     /**
-     * Allows the client to send this many bytes without waiting, and ends {@link #holdRequest}.
-     * Only on the event loop.
+     * Widens the stream's receive window so that the client can send this many bytes without
+     * waiting. This ends {@link #holdRequest}. Only on the event loop.
      */
     public void expect(int bytes) {
         connection.expect(this, bytes);
     }
 
     /**
-     * Says that a call is charged for this stream and its headers, so that only unconsumed bytes
-     * and this many more count for the {@link ConnectionMemory}. Only on the event loop.
+     * Declares that the memory budget charges a call for this stream and its headers, so that the
+     * {@link ConnectionMemory} need not count them. It still counts the request's unconsumed bytes.
+     * This does nothing on a connection whose calls are not charged. Only on the event loop.
+     *
+     * @param bytes further memory that the call's charge does not cover
      */
     public void chargedExcept(int bytes) {
         connection.chargedExcept(this, bytes);
     }
 
     /**
-     * Says that the response is complete, and that no call is charged for what waits of it. That
-     * then counts for the {@link ConnectionMemory} until the stream closes. Only on the event loop.
+     * Counts the unsent part of the response toward the {@link ConnectionMemory}, until the stream
+     * closes. Call this after writing a complete response for which the memory budget charges no
+     * call. Only on the event loop.
      */
     public void countResponse() {
         connection.countResponse(this);

@@ -6,11 +6,12 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 
 /**
- * Estimates what the TLS handlers behind it keep of unfinished records and handshake messages,
- * which they do not tell. That is about what has arrived since they last passed something on.
+ * Estimates the memory that a connection's TLS handlers use for incomplete records and handshake
+ * messages, because they do not report it. This handler comes before them in the pipeline. Its
+ * estimate is roughly the bytes that have arrived since they last passed data on.
  *
- * <p>It reads five bytes of each record, and allocates nothing. It leaves a connection without TLS.
- * Belongs to the event loop.
+ * <p>It reads five bytes of each record, and allocates nothing. It removes itself from a connection
+ * that does not use TLS. Belongs to the event loop.
  */
 final class TlsBacklog extends ChannelInboundHandlerAdapter {
     private static final byte HANDSHAKE = 22;
@@ -71,7 +72,7 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
                 ConnectionMemory.removeHandler(ctx.channel(), this);
             } else {
                 findHello(in);
-                follow(in);
+                followRecords(in);
             }
         }
         ctx.fireChannelRead(message);
@@ -87,7 +88,7 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
         }
     }
 
-    private void follow(ByteBuf in) {
+    private void followRecords(ByteBuf in) {
         readBufferBytes = in.capacity();
         for (int at = in.readerIndex(); at < in.writerIndex(); ) {
             int step = 1;

@@ -5,7 +5,10 @@ import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import java.util.concurrent.CompletableFuture;
 
-/** Lets a leader catch up with followers that have learned of a commit before it. */
+/**
+ * Makes a call wait until this member has applied the entries that others may have acknowledged. A
+ * follower can learn of a commit before the leader does, so even the leader may have to wait.
+ */
 final class EarlyCommits {
     private static final long WAIT_NANOS = 500_000_000L;
 

@@ -149,7 +149,11 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
         }
     }
 
-    /** Only work on the pool can be long. A store that stops interrupts its tasks there. */
+    /**
+     * Throws if the store stops, the deadline has passed or the client has cancelled. This is not a
+     * step of the admission. It checks only on the pool, because only work there can be long. A
+     * store that stops interrupts its tasks there.
+     */
     @Override
     public void pass() {
         if (!isOnPool) {

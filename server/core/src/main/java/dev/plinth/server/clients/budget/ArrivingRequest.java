@@ -106,7 +106,7 @@ public final class ArrivingRequest extends Reservation {
                 messageBytes,
                 () -> {
                     cover(connectionBytes);
-                    release(0);
+                    releaseUnreserved(0);
                     waiting.admitted();
                 },
                 waiting::refuse);
@@ -213,17 +213,20 @@ public final class ArrivingRequest extends Reservation {
 
     /** Call this when the message is complete, and has left the network's buffers. */
     public void read() {
-        release(0);
+        releaseUnreserved(0);
     }
 
-    /** Gives everything back, and stops waiting. */
+    /**
+     * Call this when the call is over. It closes the reservation, gives back the bytes that were
+     * charged without one, and stops waiting.
+     */
     public void end() {
         close();
-        release(ENDED);
+        releaseUnreserved(ENDED);
         unwatch();
     }
 
-    private void release(long next) {
+    private void releaseUnreserved(long next) {
         long held =
                 UNRESERVED.getAndAccumulate(this, next, (now, then) -> now == ENDED ? ENDED : then);
         if (held > 0) {

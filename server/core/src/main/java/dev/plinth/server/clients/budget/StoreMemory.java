@@ -167,7 +167,7 @@ public final class StoreMemory {
         checkPut(put.getLease() != 0);
     }
 
-    /** The same for a put that is not decoded. */
+    /** Checks the store's memory for a put that is not decoded. It does not look at the key. */
     public void checkPut(boolean hasLease) throws RefusedException {
         if (isDiskShort()) {
             throw RefusedException.of(EtcdError.NO_SPACE);

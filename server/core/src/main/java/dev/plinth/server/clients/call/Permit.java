@@ -22,9 +22,10 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that one call holds: its turn in the scheduler, the memory for its request and its response,
- * and its place among the open calls. The end of the call closes the permit, which releases each of
- * these exactly once. What another thread acquires after that is released at once.
+ * Keeps track of what one call holds: its turn in the scheduler, the memory for its request and its
+ * response, and its place among the open calls. The end of the call closes the permit, which
+ * releases each of these exactly once, except as described below. What another thread acquires
+ * after that is released at once.
  *
  * <p>Two things may outlive the call, because its client could otherwise fill the heap by sending
  * requests and cancelling them:
@@ -33,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>Whoever passes the call to a barrier, a pool or a timer {@linkplain #pin pins} it. The
  *       request and the open call stay charged until the last pin is gone.
  *   <li>A call whose write is in the log counts as a part of that write, until {@link
- *       #endProposal}.
+ *       #endProposal}. The proposal may also keep the turn; see {@link #beginProposal}.
  * </ul>
  *
  * <p>A method whose name ends in {@code OrWait} returns true if the call may go on now. Otherwise,
@@ -105,7 +106,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     /** Null until a request is large enough to be charged. Set on the call's loop. */
     private @Nullable ArrivingRequest arriving;
 
-    /** The part of the latest request that {@link #arriving} does not cover. */
+    /**
+     * The memory for the part of the latest request that {@link #arriving} has not reserved. Null
+     * if no request has had such a part.
+     */
     private volatile @Nullable Reservation uncovered;
 
     /** The length of a request that the gateway charges, but only until the end of the call. */
@@ -123,7 +127,11 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     /** Counts the response against the rate limits. Set before another thread gets the call. */
     private @Nullable LongConsumer rateLimits;
 
-    /** What a proposal keeps besides its entry: negative until that is charged; 0 without one. */
+    /**
+     * The memory of a proposed call, without its log entry. It is charged only if the call ends
+     * before the proposal does. The value is negative before that charge, positive after it, and 0
+     * without a proposal.
+     */
     private volatile long proposalBytes;
 
     private volatile boolean proposalHasTurn;
@@ -157,7 +165,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
             return;
         }
         try {
-            takeOverFromGateway();
+            takeOverChargeOfJsonBody();
             if (!proposalHasTurn) {
                 giveUpTurn();
             }
@@ -399,7 +407,11 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         }
     }
 
-    private void takeOverFromGateway() {
+    /**
+     * The gateway stops charging a JSON request when its call ends. If a pin keeps the request in
+     * memory beyond that, the permit charges it from then on.
+     */
+    private void takeOverChargeOfJsonBody() {
         int bytes = gatewayBytes;
         if (bytes > RequestReader.FREE_BYTES && references > 1) {
             newUncovered().takeOver((long) GATEWAY_COPIES * bytes);
@@ -548,7 +560,11 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         }
     }
 
-    /** Call this when the proposal is applied or has failed, before the call goes on. */
+    /**
+     * Releases the charge for the proposed call. Call this when the proposal is applied or has
+     * failed, before the call goes on. It does not end the turn: {@link UnaryCall} does that when
+     * it gets the response or the error.
+     */
     public void endProposal() {
         long bytes = sharesHeap ? PROPOSAL_BYTES.getAndSet(this, 0) : 0;
         if (bytes > 0) {

@@ -67,6 +67,7 @@ public final class FastPathWrite {
         int valueEnd = skipFilled(array, keyEnd, end, PutRequest.VALUE_FIELD_NUMBER);
         int leaseEnd = skipNumber(array, valueEnd, end, PutRequest.LEASE_FIELD_NUMBER);
         boolean hasLease = leaseEnd > valueEnd;
+        // Protobuf leaves out a lease of 0, so a request that spells it out is encoded oddly.
         if (keyEnd == start || leaseEnd != end || (hasLease && array[valueEnd + 1] == 0)) {
             return NEEDS_DECODING;
         }
@@ -100,6 +101,7 @@ public final class FastPathWrite {
         }
         long success = branch(array, at, successEnd);
         long failure = branch(array, successEnd, end);
+        // NEEDS_DECODING has all bits set, so the result equals it if either branch does.
         long both = success | failure;
         if (both == NEEDS_DECODING || (both & (PUT | DELETE)) == 0) {
             return NEEDS_DECODING;

@@ -21,7 +21,10 @@ public interface ClientPolicy {
     /** Refuses a valid transaction that could take too long to apply. */
     default void checkTxn(TxnRequest txn) throws RefusedException {}
 
-    /** Refuses a request with a put if {@link #arePutsRefused}. */
+    /**
+     * Refuses a request with a put if {@link #arePutsRefused}, whatever its key is. Rules about
+     * keys belong in {@code RequestValidator.errorOfPutKey}.
+     */
     default void checkPut() throws RefusedException {}
 
     default boolean arePutsRefused() {

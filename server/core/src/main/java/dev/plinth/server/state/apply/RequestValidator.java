@@ -61,12 +61,11 @@ public final class RequestValidator {
 
     /**
      * Checks the additional rules for a streamed range: it must be in key order and have no
-     * revision filters. A sort target without an order is rejected too, because a list sorted by it
-     * could not be continued.
+     * revision filters. Like etcd, this accepts a sort target without an order, although that sorts
+     * too.
      */
     public void checkStream(RangeRequest request) throws RefusedException {
         check(request);
-        // Like etcd, this lets a target without an order pass, although that sorts too.
         boolean needsSorting =
                 request.getSortOrder() == RangeRequest.SortOrder.DESCEND
                         || (request.getSortOrder() == RangeRequest.SortOrder.ASCEND

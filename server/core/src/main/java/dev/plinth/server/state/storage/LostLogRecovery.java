@@ -28,8 +28,8 @@ public final class LostLogRecovery {
     }
 
     /**
-     * If the log ends too early, durably writes a new beginning. Later starts then do not need the
-     * flag.
+     * If the log ends before the database's last entry, durably makes the log begin after that
+     * entry. Later starts then do not need the flag.
      *
      * @param members the members in the database
      * @param becomesAlone whether this start removes all other members
