@@ -4,8 +4,8 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.backend.Generation;
 import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
+import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.mvcc.buffer.RevisionSegment;
-import dev.plinth.mvcc.buffer.TxnChanges;
 import dev.plinth.mvcc.codec.EventEncoder;
 import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.mvcc.error.MvccException;
@@ -202,7 +202,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     }
 
     /** Publishes the result of a write transaction. */
-    void publish(long revision, TxnChanges changes) {
+    void publish(long revision, Changes changes) {
         PublishedState old = published;
         publish(new PublishedState(old.backend(), old.index(), old.index().publish(), revision));
         quotas.published(revision);

@@ -1,8 +1,8 @@
 package dev.plinth.mvcc;
 
 import dev.plinth.mvcc.backend.Backend;
+import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.mvcc.buffer.RevisionBuffer;
-import dev.plinth.mvcc.buffer.TxnChanges;
 import dev.plinth.mvcc.codec.Bytes;
 import dev.plinth.mvcc.codec.KeyValueEncoder;
 import dev.plinth.mvcc.codec.ValueBytes;
@@ -41,7 +41,7 @@ public final class WriteView implements ReadView {
     private final Lessor lessor;
     private final NamespaceQuotas quotas;
     private final KeyState state = new KeyState();
-    private final TxnChanges changes = new TxnChanges();
+    private final Changes changes = new Changes();
 
     private Backend backend;
     private KeyIndex index;

@@ -1,7 +1,7 @@
 package dev.plinth.mvcc.watch;
 
 import dev.plinth.mvcc.KeyValueStore;
-import dev.plinth.mvcc.buffer.TxnChanges;
+import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.mvcc.codec.EventEncoder;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.WeakReference;
@@ -54,7 +54,7 @@ public final class WatchEvent {
     }
 
     /** Creates the event for one of a transaction's puts, with a single copy of its value. */
-    static WatchEvent put(TxnChanges changes, int i, long modRevision) {
+    static WatchEvent put(Changes changes, int i, long modRevision) {
         byte[] event = EventEncoder.putWithRoom(changes.length(i));
         changes.copyTo(i, event, event.length - changes.length(i));
         return new WatchEvent(changes.key(i), false, changes.create(i), modRevision, event);

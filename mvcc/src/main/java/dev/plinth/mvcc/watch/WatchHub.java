@@ -1,6 +1,6 @@
 package dev.plinth.mvcc.watch;
 
-import dev.plinth.mvcc.buffer.TxnChanges;
+import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.walio.io.Check;
 import java.util.ArrayList;
@@ -218,7 +218,7 @@ public final class WatchHub {
      * Sends the events of a write transaction, which has just become visible, to the watchers in
      * sync.
      */
-    public void committed(long newRevision, TxnChanges changes) {
+    public void committed(long newRevision, Changes changes) {
         lock.lock();
         try {
             revision = newRevision;
@@ -274,7 +274,7 @@ public final class WatchHub {
      * Makes only those watchers fall behind that want a change, so that a compaction cannot cancel
      * the others. Returns false if it gives up, because too many watchers filter them out.
      */
-    private boolean leaveConcernedToHistory(TxnChanges changes) {
+    private boolean leaveConcernedToHistory(Changes changes) {
         long passed = 0;
         for (int i = 0; i < changes.count() && !synced.isEmpty(); i++) {
             synced.visit(changes.key(i), addToFound);
@@ -298,7 +298,7 @@ public final class WatchHub {
     }
 
     /** Returns how many groups besides the first want the change. */
-    private int announce(long newRevision, TxnChanges changes, int i) {
+    private int announce(long newRevision, Changes changes, int i) {
         synced.visit(changes.key(i), addToFound);
         if (found.isEmpty()) {
             return 0;
@@ -315,7 +315,7 @@ public final class WatchHub {
         return repeats;
     }
 
-    private static WatchEvent event(long revision, TxnChanges changes, int i) {
+    private static WatchEvent event(long revision, Changes changes, int i) {
         byte[] key = changes.key(i);
         return changes.isTombstone(i)
                 ? WatchEvent.delete(key, revision)

@@ -1,7 +1,7 @@
 package dev.plinth.mvcc.watch;
 
+import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.mvcc.buffer.RevisionBuffer;
-import dev.plinth.mvcc.buffer.TxnChanges;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -46,7 +46,7 @@ public class WatchHubStress {
     }
 
     private void commit(long revision) {
-        TxnChanges changes = new TxnChanges();
+        Changes changes = new Changes();
         buffer.append(revision, 0, true, 0);
         changes.add(KEY, true, 0, buffer.lastSegment(), buffer.lastEntry());
         visible = revision;

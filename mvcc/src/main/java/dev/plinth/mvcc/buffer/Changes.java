@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * object serves all transactions, so that the usual small ones allocate nothing. For a transaction
  * that has spilled, it only counts the changes, and finds them in the buffer.
  */
-public final class TxnChanges {
+public final class Changes {
     /** Arrays for more changes than this are not kept for the next transaction. */
     static final int KEPT_MAX = 1024;
 
