@@ -37,7 +37,7 @@ enum AdmissionBug {
 
     /** A call that ends while its request arrives stays charged for that. */
     CANCELLED_REQUEST_STAYS_CHARGED(
-            "budget.ArrivingRequest", "end", withoutCall("ArrivingRequest", "release"));
+            "budget.ArrivingRequest", "end", withoutCall("ArrivingRequest", "releaseUnreserved"));
 
     private final String className;
     private final String method;
