@@ -24,14 +24,19 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * The keyspaces in a continuous backup. The main store's catalog says which group of each name was
- * the keyspace, so the choice does not change when the restored cluster adds to the backup.
+ * Finds the data of each keyspace in a continuous backup, for a restore of the whole cluster.
  *
- * @param target that of the main store
+ * <p>A keyspace's folder in the backup may hold histories of several raft groups, because a
+ * keyspace gets a new cluster ID whenever it is restored or created again. This class takes the
+ * group that the restored catalog names. So its choice stays the same when members that were
+ * restored earlier already add to the backup.
+ *
+ * @param target the backup of the main store, which has the keyspaces' backups in subfolders
  * @param archives opens a folder of the target with the backup's keys
  * @param goal the newest state, or a time
  * @param reached the restored state of the main store
- * @param gapEndMillis see {@link #gapEndMillis(HistoryChoice, Goal, Moment)}
+ * @param gapEndMillis see {@link #gapEndMillis(HistoryChoice, RestoreGoal, Moment)}
+ * @param fromFlags see {@link KeyspaceSource#fromFlags}
  */
 public record BackupKeyspaces(
         Disk disk,
@@ -46,14 +51,22 @@ public record BackupKeyspaces(
         implements KeyspaceSource {
     private static final String FOLDER = "keyspaces";
 
-    /** The same on each member that has restored the same entry. */
+    /**
+     * Describes a restored state. The text is the same on all members that have restored the same
+     * log entry.
+     */
     public static String describe(Moment reached) {
         return reached + ", entry " + reached.index();
     }
 
     /**
-     * Until when the main store's backup lacks what followed the restored state. Whatever happened
-     * after that belongs to a state that the operator could have chosen.
+     * Returns the end of the gap: the period after the restored state for which the main store's
+     * backup has no data. A keyspace that was created in the gap counts as lost. A keyspace that
+     * was created after it counts as left out, because the operator could have chosen a later
+     * state.
+     *
+     * @return a wall-clock time; {@code Long.MAX_VALUE} if no later history exists, and {@code
+     *     Long.MIN_VALUE}, meaning no gap, if the operator has chosen a time or a revision
      */
     public static long gapEndMillis(HistoryChoice main, RestoreGoal goal, Moment reached)
             throws IOException {
@@ -99,7 +112,10 @@ public record BackupKeyspaces(
         }
     }
 
-    /** The stores may have had different leaders, whose clocks differ a little. */
+    /**
+     * Whether a keyspace's history begins after the restored state of the main store. This allows
+     * some skew, because the two stores may have had leaders with different clocks.
+     */
     private boolean beginsAfterState(Extent extent) throws IOException {
         return HistoryChoice.start(extent).millis() >= reached.millis() - Moment.SKEW_MILLIS;
     }
@@ -108,7 +124,11 @@ public record BackupKeyspaces(
         return HistoryChoice.start(extent).millis() < gapEndMillis;
     }
 
-    /** Only what was read without a failure of the target is the same on all members. */
+    /**
+     * Returns the exception which says that the backup lacks a keyspace. If the target itself has
+     * failed, this throws that failure instead: other members may be able to read the keyspace, and
+     * all members must restore the same keyspaces.
+     */
     private static LackingException lacking(WatchedTarget folder, Exception cause)
             throws IOException {
         folder.requireNoFailure();
@@ -137,7 +157,10 @@ public record BackupKeyspaces(
         return new Later(lost, excluded);
     }
 
-    /** Tells a keyspace that was created or undeleted later from one that was deleted earlier. */
+    /**
+     * Whether a keyspace that is not live in the restored catalog was created or undeleted after
+     * the restored state. Otherwise, it was deleted before that state.
+     */
     private boolean isLater(Extent newest, Catalog restored) throws IOException {
         boolean isListedAsDeleted =
                 !newest.cluster().isEmpty()
@@ -162,6 +185,7 @@ public record BackupKeyspaces(
         return target.within(FOLDER).folders();
     }
 
+    /** The history that was chosen for one keyspace. */
     private final class Chosen implements Part {
         private final WatchedTarget folder;
         private final Archive archive;
@@ -213,6 +237,7 @@ public record BackupKeyspaces(
         }
     }
 
+    /** Prints the progress and the warnings of one keyspace's replay. */
     private final class Observer implements BackupReplay.Observer {
         private final String title;
         private final ProgressLines lines;

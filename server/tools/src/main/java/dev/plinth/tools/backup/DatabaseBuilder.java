@@ -29,11 +29,12 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes the rows of a replay to a new database file.
+ * Builds a new database file from a continuous backup. {@link BackupReplay} reads the backup, and
+ * passes each row, which is a key and a value of a bucket, to this class.
  *
- * <p>A compaction arrives as a mark in bucket {@code meta}. The store deletes the history for it,
- * as after a crash. That needs the index of all keys, so it only happens when the file has doubled,
- * and at the end.
+ * <p>A compaction arrives as a mark in bucket {@code meta}. To delete the compacted history, this
+ * class opens a store on the file, which finishes the compaction as it would after a crash. The
+ * store must first index all keys, so this happens only when the file has doubled, and at the end.
  */
 public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseable {
     private static final double FILL_PERCENT = 0.9;
@@ -56,7 +57,7 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
         this(disk, file, Backend.databaseOptions().withPopulate(false));
     }
 
-    /** The same with other sizes. */
+    /** Creates a builder that opens the file with these options. */
     public DatabaseBuilder(Disk disk, Path file, Options options) {
         this.disk = disk;
         this.file = file;
@@ -114,7 +115,10 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
         }
     }
 
-    /** Makes the file durable and closes it. It has no more pages than the state needs. */
+    /**
+     * Records the consistent index, finishes any compaction, makes the file durable and closes it.
+     * If a compaction has freed pages, this also defragments the file.
+     */
     public void finish(Moment reached) throws IOException {
         bucket(SchemaBucket.META)
                 .put(
@@ -125,7 +129,7 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
         database().checkpoint();
         close();
         if (hasFreePages) {
-            // They would count against the quota of the new member.
+            // Free pages would count against the quota of the new member.
             OfflineDefragmentation.rewrite(disk, file, options, (_, _) -> {});
         }
     }

@@ -6,9 +6,12 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Where a restore of the whole cluster finds the keyspaces. Any thread. */
+/**
+ * Where a restore of the whole cluster finds the data of the keyspaces: a continuous backup, or the
+ * file of {@code snapshot save --all-stores}. Thread-safe.
+ */
 public interface KeyspaceSource {
-    /** For a snapshot of one store. */
+    /** The source for an ordinary snapshot, which has no keyspace's data. */
     KeyspaceSource NONE =
             new KeyspaceSource() {
                 @Override
@@ -34,9 +37,10 @@ public interface KeyspaceSource {
     /**
      * What a store was restored to.
      *
-     * @param text for the operator. It is the same on two members only if their states are
+     * @param text for the operator. Two members get the same text only if they have restored the
+     *     same state
      * @param revision 0 if the source does not tell
-     * @param seenRevision the highest that clients are known to have seen
+     * @param seenRevision the highest revision that clients are known to have seen
      */
     record State(String text, long revision, long seenRevision) {
         /** For a source that knows nothing about revisions. */
@@ -44,7 +48,9 @@ public interface KeyspaceSource {
             return new State(text, 0, 0);
         }
 
-        /** Whichever of the two is further behind its clients. */
+        /**
+         * Returns this state or the other, whichever lacks more revisions that clients have seen.
+         */
         public State worse(State other) {
             return other.seenRevision - other.revision > seenRevision - revision ? other : this;
         }
@@ -60,7 +66,10 @@ public interface KeyspaceSource {
 
     /** What the source has of one keyspace. */
     interface Part {
-        /** Stays the same as long as {@link #writeTo} gives the same state. */
+        /**
+         * Identifies the content, so that a repeated restore can skip work that it has done. The
+         * key stays the same as long as {@link #writeTo} gives the same state.
+         */
         String key();
 
         /** Creates the database file. */
@@ -79,11 +88,17 @@ public interface KeyspaceSource {
         return new Later(List.of(), List.of());
     }
 
-    /** The names of its keyspaces of any time, which the restored state need not know. */
+    /**
+     * The names of all keyspaces that the source has data of, including those that the restored
+     * state does not know.
+     */
     default List<String> names() throws IOException {
         return List.of();
     }
 
-    /** What to give {@code --from} of {@code ctl keyspace restore}, with further flags. */
+    /**
+     * The value of {@code --from}, and further flags, with which {@code ctl keyspace restore} reads
+     * this source. For advice in messages.
+     */
     String fromFlags();
 }

@@ -36,9 +36,11 @@ import java.security.SecureRandom;
 import java.util.List;
 
 /**
- * Applies a log to a copy of its database, which may be several seconds behind. Like {@code
- * --force-new-cluster}, it also applies the entries that are not known to be committed, because
- * they may have been acknowledged. It leaves the members as they are.
+ * Brings a copy of a stopped member's database up to date by applying the member's write-ahead log.
+ * The database alone may be several seconds behind the log.
+ *
+ * <p>Like {@code --force-new-cluster}, this also applies the entries that are not known to be
+ * committed, because they may have been acknowledged. It skips changes of the membership.
  */
 public final class LogReplay {
     /** No committer runs here, so the replay empties the write buffer by itself. */
@@ -56,7 +58,7 @@ public final class LogReplay {
     private LogReplay() {}
 
     /**
-     * Changes the database durably.
+     * Applies the entries that the database lacks, and makes the result durable.
      *
      * @throws IOException if the log does not continue the database, or has an unusable entry
      */
@@ -130,7 +132,10 @@ public final class LogReplay {
                 new ApplyRecorder(new Metrics(), clock, Long.MAX_VALUE, quiet));
     }
 
-    /** No client waits for these entries, and the copy will belong to another cluster. */
+    /**
+     * Ignores results and changes of the cluster's state. No client waits for these entries, and
+     * the copy will belong to another cluster.
+     */
     private record Nobody() implements Waiters, ClusterState {
         @Override
         public boolean isWaiting(long requestId) {

@@ -19,14 +19,15 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Says which keyspaces a snapshot or a restore lacks. */
+/** Warnings and errors that tell the operator which keyspaces a snapshot or a restore lacks. */
 public final class MissingKeyspaces {
     private static final int NAMES_MAX = 10;
 
     private MissingKeyspaces() {}
 
     /**
-     * Warns if a snapshot has a list of keyspaces. A file that cannot be read has none.
+     * Warns if the main store in a snapshot lists keyspaces, because the snapshot lacks their data.
+     * Does nothing if the file cannot be read.
      *
      * @param remedy a sentence that says how to get them
      */
@@ -49,7 +50,7 @@ public final class MissingKeyspaces {
         }
     }
 
-    /** The same for a list that was read already. */
+    /** Warns that a snapshot lacks the data of these keyspaces. Does nothing if there are none. */
     public static void warn(Console console, List<Keyspace> keyspaces, String remedy) {
         if (!keyspaces.isEmpty()) {
             console.error(
@@ -80,10 +81,13 @@ public final class MissingKeyspaces {
     }
 
     /**
-     * Fails with the names and the remedies, unless a restore has all keyspaces.
+     * Throws a failure that names the keyspaces which a restore lacks, and the remedies. Does
+     * nothing if both lists are empty.
      *
-     * @param missing those that the restored state lists
-     * @param lost those that it does not list
+     * @param missing keyspaces that the restored catalog lists, but whose data could not be
+     *     restored
+     * @param lost keyspaces that are newer than the restored catalog, so that their settings are
+     *     lost too
      */
     public static void requireNone(List<String> missing, List<String> lost, String fromFlags)
             throws ToolFailure {
@@ -113,7 +117,7 @@ public final class MissingKeyspaces {
         throw ToolFailure.error(text.toString());
     }
 
-    /** Such as {@code keyspaces blog, shop and 5 more}. */
+    /** Lists names for a message, such as {@code keyspaces blog, shop and 5 more}. */
     public static String names(List<String> names) {
         int shown = Math.min(names.size(), NAMES_MAX);
         return (names.size() == 1 ? "keyspace " : "keyspaces ")

@@ -4,7 +4,10 @@ import dev.plinth.cli.Console;
 import dev.plinth.walio.io.Clock;
 import java.util.concurrent.TimeUnit;
 
-/** Reports on a long replay in lines, for a log or for several replays at once. One thread. */
+/**
+ * Prints the progress of reading a backup as one line every ten seconds. Unlike a progress bar,
+ * this suits a log file, and several replays at once. Not thread-safe.
+ */
 public final class ProgressLines {
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
 

@@ -15,8 +15,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Says whom the stores of a restored cluster admit. A restore cannot compare that with the cluster
- * that it replaces, so it says who gets in, and leaves it to the operator to see who is new.
+ * Tells the operator after a restore which clients may use the main store and the keyspaces. A
+ * restore brings back the access rules of the restored state, which may admit clients that were
+ * shut out since. The tool cannot see the rules of the cluster that is being replaced, so the
+ * operator has to compare them.
  */
 public final class RestoredAccess {
     private static final int NAMES_MAX = 20;
@@ -25,7 +27,8 @@ public final class RestoredAccess {
     private RestoredAccess() {}
 
     /**
-     * The lines to print. There are none if nothing shows that the cluster has had keyspaces.
+     * Returns the lines to print. There are none if nothing shows that the cluster has had
+     * keyspaces.
      *
      * @param data the restored data directory
      */
@@ -38,7 +41,12 @@ public final class RestoredAccess {
         return stored.isEmpty() ? ofMovedDirectory(data) : beforeKeyspaces("the backup", stored);
     }
 
-    /** The warning for a state without keyspaces, if a place shows that there have been some. */
+    /**
+     * Returns the warning that the restored state knows no keyspaces although the cluster has had
+     * some. It is empty if there are no names.
+     *
+     * @param place where the keyspaces were found, such as "the backup"
+     */
     public static List<String> beforeKeyspaces(String place, List<String> names) {
         return names.isEmpty()
                 ? List.of()
@@ -52,7 +60,10 @@ public final class RestoredAccess {
                                 + " NAMES --admit listed before clients can reach it");
     }
 
-    /** Operators move the old data directory aside, usually by adding a suffix to its name. */
+    /**
+     * Looks for keyspaces in the former data directory, and returns the warning about them.
+     * Operators move that directory aside, usually by adding a suffix to its name.
+     */
     private static List<String> ofMovedDirectory(Path data) {
         Path absolute = AbsolutePath.of(data);
         String own = String.valueOf(absolute.getFileName());
@@ -74,7 +85,7 @@ public final class RestoredAccess {
         return List.of();
     }
 
-    /** In order. A folder that cannot be read has none. */
+    /** Returns the sorted names in a folder; none if it cannot be read. */
     private static List<String> namesIn(Path folder) {
         try (Stream<Path> files = Files.list(folder)) {
             return files.map(file -> String.valueOf(file.getFileName())).sorted().toList();

@@ -17,7 +17,8 @@ public final class RevisionBump {
     private RevisionBump() {}
 
     /**
-     * Returns the new revision, which counts as compacted.
+     * Raises the revision in a database file by {@code bump}. Returns the new revision, which
+     * counts as compacted.
      *
      * @param seenRevision the bump counts from here, if that is beyond the database's revision
      */

@@ -59,7 +59,7 @@ public final class SnapshotArchive implements AutoCloseable {
     }
 
     /**
-     * The file of a keyspace.
+     * Returns the zip entry for the snapshot of a keyspace.
      *
      * @param id the keyspace's cluster ID, in hexadecimal
      */
@@ -67,13 +67,17 @@ public final class SnapshotArchive implements AutoCloseable {
         return new ZipEntry("keyspaces/" + name + "." + id + ".db");
     }
 
-    /** Null for any other file. Whoever reads that as a snapshot says what is wrong with it. */
+    /**
+     * Opens an archive. Returns null if the file is not such an archive, or cannot be read. The
+     * caller then reads it as an ordinary snapshot, which reports any error.
+     */
     public static @Nullable SnapshotArchive open(Path file) {
         if (!Files.isRegularFile(file)) {
             return null;
         }
         try (InputStream in = Files.newInputStream(file)) {
-            // A zip file is recognized by its end, and so might be the last value in a database.
+            // ZipFile looks only at the end of a file, so it would also accept a database whose
+            // last value is a zip file.
             if (in.read() != 'P' || in.read() != 'K') {
                 return null;
             }

@@ -11,8 +11,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A target for reading that remembers whether it has failed. That tells an outage from a backup
- * that lacks something. Any thread.
+ * A read-only view of a backup's {@link Target} that remembers whether a read has failed. A missing
+ * or damaged object does not count as a failure. So a restore can tell an outage, which another
+ * attempt may overcome, from a backup that lacks something. Thread-safe.
  */
 final class WatchedTarget implements Target {
     private interface Read<T> {
@@ -26,6 +27,7 @@ final class WatchedTarget implements Target {
         this.target = target;
     }
 
+    /** Throws the exception of the last failed read, if there was one. */
     void requireNoFailure() throws IOException {
         IOException found = failure;
         if (found != null) {

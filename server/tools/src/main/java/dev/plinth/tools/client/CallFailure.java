@@ -6,7 +6,10 @@ import io.grpc.Status;
 import io.grpc.Status.Code;
 import java.io.IOException;
 
-/** A call has failed. The message is the one that etcd's client shows. */
+/**
+ * Thrown when a gRPC call of a command-line tool has failed. The message is the one that etcd's Go
+ * client shows.
+ */
 public final class CallFailure extends Exception {
     private static final long serialVersionUID = 1L;
     private static final String DEADLINE = "context deadline exceeded";

@@ -46,12 +46,14 @@ public final class EtcdClient implements AutoCloseable {
 
     private final ClientSettings settings;
     private final RpcClient rpc;
+
+    /** Closes the event loops if this client owns them. */
     private final Runnable end;
 
-    /** By the parameter of {@link #watches(boolean)}. */
+    /** One multiplexer for the watches that require a leader (true), and one for the others. */
     private final Map<Boolean, WatchMultiplexer> watches = new ConcurrentHashMap<>();
 
-    /** By the parameter of {@link #renewals(boolean)}. */
+    /** One renewer for each value of {@code endsOnRefusal} in {@link #renewals(boolean)}. */
     private final Map<Boolean, LeaseRenewer> renewals = new ConcurrentHashMap<>();
 
     private volatile String token = "";
@@ -88,7 +90,10 @@ public final class EtcdClient implements AutoCloseable {
         return connect(settings, shared, () -> {}, false);
     }
 
-    /** The same for a client that may get more servers by {@link #follow}, and then uses all. */
+    /**
+     * Creates a client on shared event loops that spreads its calls over all servers, including
+     * those that it gets later through {@link #follow}.
+     */
     public static EtcdClient spreading(ClientSettings settings, EventLoops shared)
             throws CallFailure {
         return connect(settings, shared, () -> {}, true);
@@ -205,8 +210,8 @@ public final class EtcdClient implements AutoCloseable {
     }
 
     /**
-     * A token from the user's flags is sent as a plain header, since the client cannot get another
-     * one.
+     * Returns the headers of a call. A token from the user's flags is sent as a plain header,
+     * because the client cannot renew it.
      */
     private OutgoingHeaders headers(boolean requiresLeader) {
         return new OutgoingHeaders(
@@ -226,7 +231,10 @@ public final class EtcdClient implements AutoCloseable {
         return await(rpc.call(method, request, headers(false), deadline, response -> response));
     }
 
-    /** Fails with the message of etcd's client. gRPC for Java has another one. */
+    /**
+     * Throws if a request is larger than the limit, with the message of etcd's Go client. gRPC for
+     * Java would give another message.
+     */
     private void requireAllowedSize(Object request) throws CallFailure {
         int max = settings.maxRequestBytes();
         if (max > 0

@@ -13,7 +13,10 @@ public final class KeepAliveResponses implements AutoCloseable {
     /** Far below the largest number, so that adding the current time does not overflow. */
     private static final long NO_LIMIT_NANOS = Long.MAX_VALUE / 4;
 
-    /** The server's response, or the reason why the lease was lost. */
+    /**
+     * The server's response, or null if the lease was lost. In that case, {@code end} is the
+     * reason.
+     */
     private record Response(@Nullable LeaseKeepAliveResponse response, Status end) {}
 
     private final LeaseRenewer renewer;

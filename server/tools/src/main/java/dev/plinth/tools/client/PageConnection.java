@@ -31,7 +31,10 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Reads a member's HTTP pages, such as its metrics, on the way that its calls take. */
+/**
+ * Reads a member's HTTP pages, such as its metrics, with the same proxy and TLS settings as the
+ * tool's gRPC calls.
+ */
 public final class PageConnection {
     private static final int PAGE_BYTES_MAX = 256 << 20;
 
@@ -45,7 +48,7 @@ public final class PageConnection {
     }
 
     /**
-     * Reads a page of a member, whatever its status.
+     * Returns the body of a member's page, whatever the HTTP status is.
      *
      * @param path begins with a slash
      * @param tls null for plain text, unless the endpoint's scheme asks for TLS
@@ -61,7 +64,7 @@ public final class PageConnection {
             boolean isSecure = written.encrypts(tls != null);
             Endpoint server = written.encrypted(isSecure);
             url = server.text() + path;
-            // The JDK's engine takes every certificate at the first attempt.
+            // Use the JDK's TLS engine, because it accepts every kind of certificate.
             SslContext context =
                     isSecure ? (tls == null ? TlsFiles.NONE : tls).forPages().jdkContext() : null;
             Exchange exchange = new Exchange(server, path, context, timeoutMillis);

@@ -14,7 +14,10 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.UnaryOperator;
 
-/** Reads, changes and watches the keys of a lock or an election. */
+/**
+ * Connects a {@link ContenderQueue} to a cluster, for {@code ctl lock} and {@code ctl elect}. It
+ * reads, changes and watches the keys of the lock or the election.
+ */
 public final class QueueStore extends WatchingStore<CallFailure> {
     private final EtcdClient client;
     private final UnaryOperator<String> onLoss;

@@ -44,7 +44,10 @@ public final class Watch implements AutoCloseable {
         multiplexer.cancel(watching);
     }
 
-    /** Always has room for more: {@code changed} and {@code hasRoom} say so with true. */
+    /**
+     * Passes the multiplexer's callbacks on to the consumer. It never pauses the watch, so {@code
+     * changed} and {@code hasRoom} always return true.
+     */
     private record Updates(Consumer<WatchUpdate> consumer) implements WatchListener {
         @Override
         public void created(WatchResponse response) {

@@ -18,7 +18,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** {@code plinth cluster}. The launcher passes its own path in PLINTH_LAUNCHER. */
+/**
+ * {@code plinth cluster}: starts, shows and stops a {@link LocalCluster}. It starts the members
+ * with the {@code plinth} script, which passes its own path in the variable PLINTH_LAUNCHER.
+ */
 public final class ClusterCommand {
     private static final int PORT_MAX = 65_535;
     private static final Flag FOLDER =

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.stream.Stream;
 
-/** Cleans up after local members. */
+/** Deletes folders, such as the data directories of local members. */
 public final class Folders {
     private Folders() {}
 

@@ -34,7 +34,10 @@ import org.jspecify.annotations.Nullable;
  * may look at it.
  */
 public class MemberProcess {
-    /** Short, because benchmarks time a start by it. */
+    /**
+     * The pause between two checks of whether a member is ready. It is short, because benchmarks
+     * measure the duration of a start in this way.
+     */
     private static final long POLL_MILLIS = 2;
 
     private static final long ZOMBIE_POLL_MILLIS = 100;
@@ -64,7 +67,7 @@ public class MemberProcess {
      * Creates a member that does not run yet.
      *
      * @param log gets the output of one run after another
-     * @param clientPort the next port is for peers
+     * @param clientPort the port for clients. The port after it is for peers
      */
     public MemberProcess(String memberName, Path dataDir, Path log, int clientPort) {
         this.memberName = memberName;
@@ -85,7 +88,10 @@ public class MemberProcess {
         return log;
     }
 
-    /** Makes the next {@link #start} that of a new member on the same ports. */
+    /**
+     * Gives the member another name and data directory. The next {@link #start} then starts a new
+     * member on the same ports.
+     */
     protected final void rename(String newName) {
         memberName = newName;
         dataDir = dataDir.resolveSibling(newName);
@@ -277,8 +283,8 @@ public class MemberProcess {
     }
 
     /**
-     * Whether the process has ended and nobody has collected it. The JDK counts it as alive, which
-     * lasts for ever in a container whose first process collects no orphans.
+     * Whether the process has ended, but no parent has reaped it. The JDK counts such a process as
+     * alive. It stays so for ever in a container whose first process reaps no orphans.
      */
     private static boolean isZombie(ProcessHandle process) {
         try {
@@ -358,6 +364,7 @@ public class MemberProcess {
         return values;
     }
 
+    /** Whether the member has logged a text since its last start. */
     public final boolean hasLogged(String text) {
         return logFrom(logStart).contains(text);
     }

@@ -6,7 +6,10 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.tools.diagnostics.AutopilotControl;
 
-/** Declares {@code autopilot}. Every start of the tool runs this, so it has no lambdas. */
+/**
+ * Declares {@code plinth ctl autopilot}, whose work {@link AutopilotControl} does. This class has
+ * no lambdas: it runs at every start of the tool, and linking a lambda takes time.
+ */
 record AutopilotCommand(CtlContext context) implements Command.Action {
     Command command() {
         return new Command("autopilot <subcommand>", "Shows, pauses and resumes the autopilot")

@@ -9,7 +9,10 @@ import dev.plinth.tools.client.ClientSettings;
 import dev.plinth.tools.diagnostics.BackupControl;
 import dev.plinth.tools.keyspace.KeyspaceBackups;
 
-/** Declares {@code backup}. Every start of the tool runs this, so it has no lambdas. */
+/**
+ * Declares {@code plinth ctl backup}, whose work {@link BackupControl} does. This class has no
+ * lambdas: it runs at every start of the tool, and linking a lambda takes time.
+ */
 record BackupCommand(CtlContext context) implements Command.Action {
     Command command() {
         return new Command("backup <subcommand>", "Shows and hurries the continuous backup")

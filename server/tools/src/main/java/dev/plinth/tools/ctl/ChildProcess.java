@@ -19,9 +19,11 @@ import java.util.Map;
 import java.util.function.Consumer;
 
 /**
- * Runs a program. As with etcdctl, it inherits the output streams and gets no input, so neither a
- * reader that leaves nor a daemon that stays changes when it counts as ended. If the command runs
- * inside another Java program, the output is copied to the command's console.
+ * Runs the user's program for {@code ctl lock} and {@code ctl watch}. As with etcdctl, the program
+ * gets no input and inherits this process's output streams. So the command ends when the program
+ * does, even if the reader of the output has gone earlier, or a daemon keeps the streams open. If
+ * the command runs inside another Java program, the output is copied to the command's console
+ * instead.
  */
 final class ChildProcess {
     private static final int BUFFER_BYTES = 8192;

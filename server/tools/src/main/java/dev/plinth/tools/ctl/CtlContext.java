@@ -23,8 +23,10 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What the commands need from the process.
+ * What the commands of {@code plinth ctl} need from the process, and the methods with which they
+ * connect to the cluster.
  *
+ * @param directory base of relative paths
  * @param signals tells a command that the user wants to end it
  */
 record CtlContext(
@@ -43,12 +45,17 @@ record CtlContext(
         run(flags, true, work);
     }
 
-    /** The same for a command with streams or many calls. */
+    /**
+     * Like {@link #connected}, for a command with streams or many calls. It starts gRPC at once.
+     */
     void streaming(ParsedFlags flags, Work work) throws ToolFailure {
         run(flags, false, work);
     }
 
-    /** The same for a command that runs until a signal ends it, and has nothing to release. */
+    /**
+     * Like {@link #streaming}, for a command that runs until a signal ends it, and that has no lock
+     * or lease to release.
+     */
     void endless(ParsedFlags flags, Work work) throws ToolFailure {
         streaming(
                 flags,
@@ -82,7 +89,7 @@ record CtlContext(
                 flags, session -> printing.print(session.printer(), session.call(method, request)));
     }
 
-    /** The same without a time limit. */
+    /** Makes a call without a time limit, and prints the response. */
     <Q, A> void patientCall(
             ParsedFlags flags, MethodDescriptor<Q, A> method, Q request, Printing<A> printing)
             throws ToolFailure {
@@ -91,7 +98,10 @@ record CtlContext(
                 session -> printing.print(session.printer(), session.patientCall(method, request)));
     }
 
-    /** The same for a response with only a header, for which simple output has the sentence. */
+    /**
+     * Makes a call without a time limit whose response has only a header. The simple output format
+     * prints the sentence, and the other formats print the response.
+     */
     <Q, A extends Message> void told(
             ParsedFlags flags, MethodDescriptor<Q, A> method, Q request, String sentence)
             throws ToolFailure {

@@ -14,7 +14,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
-/** {@code plinth ctl}, also under the name {@code etcdctl}. */
+/**
+ * The main class of {@code plinth ctl}, which also runs under the name {@code etcdctl}. It puts all
+ * commands together, and runs the one that the command line names.
+ */
 public final class CtlTool {
     private static final String KEYS = "Key-value commands";
     private static final String CLUSTER = "Cluster maintenance commands";

@@ -12,9 +12,9 @@ public interface EndSignals {
     Registration onEnd(Runnable release);
 
     /**
-     * From now on, a signal ends the process at once, without any cleaning up. A command that runs
-     * until it gets one calls this after it has asked for passwords. It must not call {@link
-     * #onEnd} then.
+     * Makes a signal end the process at once, without any cleaning up. This is for commands that
+     * run until the user ends them. They call it after they have asked for passwords, because a
+     * prompt must restore the terminal's echo. They must not call {@link #onEnd} afterwards.
      */
     default void endAtOnce() {}
 

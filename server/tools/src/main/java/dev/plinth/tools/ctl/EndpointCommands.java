@@ -110,7 +110,10 @@ record EndpointCommands(CtlContext context) {
         }
     }
 
-    /** Returns the first healthy response, or the last one in the time of {@link #WAIT}. */
+    /**
+     * Checks an endpoint until it is healthy, or the time of {@link #WAIT} is over. Returns the
+     * last result.
+     */
     private static EndpointHealth await(
             ParsedFlags flags, ClientSettings settings, String endpoint, MainStoreNote note) {
         long start = System.nanoTime();
@@ -136,7 +139,7 @@ record EndpointCommands(CtlContext context) {
             long took = System.nanoTime() - start;
             String alarms = alarms(client, deadline);
             boolean needsWarmth = flags.nanos(WAIT.name()) > 0;
-            // A member that refuses its status must not pass for warm.
+            // If the member refuses the status call, it must not count as warmed up.
             StatusResponse status =
                     needsWarmth ? note.read(status(client, deadline)) : note.ask(client, deadline);
             String errors = alarms.isEmpty() ? shortages(status) : alarms;
@@ -168,7 +171,10 @@ record EndpointCommands(CtlContext context) {
         }
     }
 
-    /** A store may refuse writes without an alarm. */
+    /**
+     * Returns the errors in a status which say that the store refuses calls for lack of space or
+     * memory. These raise no alarm. The text is empty if there are none.
+     */
     private static String shortages(StatusResponse status) {
         List<String> found = new ArrayList<>();
         for (String error : status.getErrorsList()) {
@@ -179,6 +185,9 @@ record EndpointCommands(CtlContext context) {
         return String.join("; ", found);
     }
 
+    /**
+     * Returns the active alarms, or why they cannot be read. The text is empty if there are none.
+     */
     private static String alarms(EtcdClient client, Deadline deadline) {
         try {
             StringBuilder text = new StringBuilder();

@@ -15,9 +15,9 @@ import dev.plinth.tools.diagnostics.LocalConsole;
 import dev.plinth.tools.diagnostics.Top;
 
 /**
- * Declares {@code du}, {@code top}, {@code doctor} and {@code console}. Every start of the tool
- * runs this, so it has no lambdas, and their code is in classes that are loaded only when one of
- * them runs.
+ * Declares the diagnostic commands of {@code plinth ctl}: {@code du}, {@code top}, {@code doctor}
+ * and {@code console}. Their work is in other classes, which are loaded only when the command runs.
+ * This class has no lambdas: it runs at every start of the tool, and linking a lambda takes time.
  */
 record InsightCommands(CtlContext context) implements Command.Action {
     private static final ArgumentCount PREFIX = new ArgumentCount(0, 1);

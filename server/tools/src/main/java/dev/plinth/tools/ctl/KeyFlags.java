@@ -105,7 +105,10 @@ final class KeyFlags {
         return Range.of(words.getFirst(), isPrefix, isFromKey);
     }
 
-    /** Like etcdctl, get and put ignore a third argument. It is often the rest of a value. */
+    /**
+     * Warns if get or put has more than two arguments. Like etcdctl, they ignore the others, which
+     * are often the rest of a value without quotes.
+     */
     static void warnOfExtraWords(ParsedFlags flags, Console console) {
         List<String> words = flags.arguments();
         if (words.size() > 2 && !flags.command().name().equals("del")) {

@@ -8,9 +8,16 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.tools.keyspace.Invocation;
 
-/** Declares {@code keyspace}. Every start of the tool runs this, so it has no lambdas. */
+/**
+ * Declares {@code plinth ctl keyspace} with its subcommands and flags. {@link Invocation} does
+ * their work. This class has no lambdas: it runs at every start of the tool, and linking a lambda
+ * takes time.
+ */
 record KeyspaceCommand(CtlContext context) implements Command.Action {
-    /** For the commands that can look into a keyspace. */
+    /**
+     * The flag {@code --keyspace} of other commands, such as {@code du}, that can work on a
+     * keyspace instead of the main store.
+     */
     static final Flag CHOICE =
             Flag.text(
                     "keyspace",
@@ -219,6 +226,10 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
                 .flags(CONFIRM, KEEP);
     }
 
+    /**
+     * Adds the flags that say where the content of a keyspace comes from. {@code bump} is the
+     * default of {@code --bump-revision}.
+     */
     private static Command withSource(Command command, Flag from, long bump) {
         return command.flags(
                 from,

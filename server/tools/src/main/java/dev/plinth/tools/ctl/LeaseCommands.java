@@ -110,7 +110,7 @@ record LeaseCommands(CtlContext context) {
         void ask() throws CallFailure, ToolFailure;
     }
 
-    /** Makes calls. If one fails, the command ends with etcdctl's exit code for that. */
+    /** Makes calls. If one fails, the command ends with exit code 2, as in etcdctl. */
     private static void orBadConnection(Question question) throws ToolFailure {
         try {
             question.ask();

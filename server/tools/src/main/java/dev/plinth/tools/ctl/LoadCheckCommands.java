@@ -131,7 +131,10 @@ record LoadCheckCommands(CtlContext context) {
                 });
     }
 
-    /** Prints the verdict with etcdctl's words, which is why some failures lack "FAIL:". */
+    /**
+     * Prints the verdict, and throws if the cluster has failed the check. The words are etcdctl's,
+     * which is why some failures lack "FAIL:".
+     */
     private static void judge(Console console, LoadResult outcome, long limit) throws ToolFailure {
         boolean isPassed = true;
         if (printErrors(console, outcome)) {

@@ -51,7 +51,8 @@ record LockCommand(CtlContext context) {
         ContenderQueue<CallFailure> queue =
                 QueueStore.queue(session.client(), KeyFlags.bytes(words.getFirst()));
         ContenderQueue.Place place = queue.enter(lease.lease(), ByteString.EMPTY).place();
-        // Whoever takes this may release the lock: a signal or, once the program runs, its end.
+        // A signal needs this permit to release the lock. The main thread takes it before it runs
+        // the program, so that the program keeps the lock until it ends.
         Semaphore release = new Semaphore(1);
         try (EndSignals.Registration _ =
                 context.signals().onEnd(() -> leaveOnSignal(queue, place, release))) {

@@ -6,8 +6,9 @@ import java.lang.reflect.Method;
 import java.util.List;
 
 /**
- * The signals of this process. Even {@link Runtime#halt} waits for up to 300 ms while a thread is
- * in a system call, as that of a connection always is. So both ways to end here avoid the JVM's.
+ * Handles the signals that end this process, such as Ctrl-C. Both methods end the process without
+ * the JVM's own exit. Even {@link Runtime#halt} waits for up to 300 ms while a thread is in a
+ * system call, and the thread of a connection always is.
  */
 final class ProcessSignals implements EndSignals {
     @Override
@@ -21,8 +22,8 @@ final class ProcessSignals implements EndSignals {
                         },
                         "end");
         Runtime.getRuntime().addShutdownHook(hook);
-        // The first call of the C library takes about as long as the JVM would wait. This one has
-        // no effect, and pays for that now.
+        // The first call of the C library takes about as long as the JVM would wait. So make a call
+        // without effect now, in the background.
         Thread.ofPlatform().daemon().name("link").start(BlockedOutput::exists);
         return () -> {
             try {
@@ -34,8 +35,8 @@ final class ProcessSignals implements EndSignals {
     }
 
     /**
-     * Restores the signals' default action. The JDK leaves one alone that the process has inherited
-     * as ignored.
+     * Restores the default action of the signals. The JDK does not change a signal that the process
+     * has inherited as ignored.
      */
     @Override
     public void endAtOnce() {
@@ -43,7 +44,8 @@ final class ProcessSignals implements EndSignals {
             // The kernel drops a signal to a container's first process unless that handles it.
             return;
         }
-        // javac warns of every direct use, and a call of the C library costs more time to link.
+        // Use reflection, because javac warns of every direct use of sun.misc.Signal, and a call of
+        // the C library costs more time to link.
         try {
             Class<?> signal = Class.forName("sun.misc.Signal");
             Class<?> handler = Class.forName("sun.misc.SignalHandler");

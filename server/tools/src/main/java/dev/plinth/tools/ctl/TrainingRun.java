@@ -91,7 +91,10 @@ public final class TrainingRun {
         Runtime.getRuntime().halt(code);
     }
 
-    /** The commands never do this here, because each certificate is its own CA. */
+    /**
+     * Verifies a certificate's signature, so that the classes for that are recorded too. The
+     * commands do not do it in this run, because each certificate is its own CA.
+     */
     private static void checkSignature(String file) throws IOException, GeneralSecurityException {
         Path path = Path.of(file);
         for (X509Certificate own : Authorities.parse(path, Files.readAllBytes(path)).trusted()) {
@@ -129,7 +132,10 @@ public final class TrainingRun {
         return builder.start();
     }
 
-    /** The launcher may name its folder by a file descriptor, which a child does not inherit. */
+    /**
+     * Rewrites a path below {@code /proc/self} for a child process. The launcher may name its
+     * folder by a file descriptor, which a child does not inherit.
+     */
     private static String forChild(String path) {
         return path.replace("/proc/self/", "/proc/" + ProcessHandle.current().pid() + "/");
     }

@@ -93,7 +93,10 @@ final class TxnScript {
         }
     }
 
-    /** One empty line too many pushes requests out of the transaction. Never waits for input. */
+    /**
+     * Warns if more input follows the third empty line. That happens if the user has typed one
+     * empty line too many. This never waits for input.
+     */
     private void warnOfRest() {
         try {
             InputStream in = console.in();

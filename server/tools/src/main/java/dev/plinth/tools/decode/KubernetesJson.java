@@ -46,7 +46,10 @@ final class KubernetesJson {
     private static final Map<String, String> RENAMED =
             Map.of("Webhooks", "webhooks", "Expression", "expression", "Name", "name");
 
-    /** A claim with an empty class gets no default class, unlike one without the field. */
+    /**
+     * The only field that is shown even if it is empty. A PersistentVolumeClaim with an empty
+     * storage class gets no default class, unlike one without the field.
+     */
     private static final String KEPT_IF_EMPTY = "storageClassName";
 
     /** Larger times come from damaged values, and {@link Instant} does not accept all of them. */
@@ -58,6 +61,7 @@ final class KubernetesJson {
 
     private KubernetesJson() {}
 
+    /** Adds the fields of a Kubernetes object, or of a part of it, to a JSON object. */
     static void addFields(Message message, JsonObject json) {
         message.getAllFields()
                 .forEach((field, stored) -> {
@@ -110,6 +114,10 @@ final class KubernetesJson {
         };
     }
 
+    /**
+     * Converts a message. The listed types of Kubernetes are a single value in JSON, and the
+     * numbers are those of their protobuf fields.
+     */
     private static JsonElement message(Message message) {
         return switch (message.getDescriptorForType().getName()) {
             case "Quantity", "ExtraValue", "Verbs" -> value(field(message, 1));
@@ -133,14 +141,14 @@ final class KubernetesJson {
         return new JsonPrimitive(time((Long) field(time, 1), nanos, format));
     }
 
-    /** A time that is not on any calendar stays a number. */
+    /** Formats a time. If it is out of range, this returns the number of seconds. */
     static String time(long seconds, int nanos, DateTimeFormatter format) {
         return seconds > -SECONDS_MAX && seconds < SECONDS_MAX
                 ? format.format(Instant.ofEpochSecond(seconds, nanos))
                 : Long.toString(seconds);
     }
 
-    /** Bytes that are usually JSON themselves. */
+    /** Parses bytes that usually contain JSON. Returns them in base64 if they do not. */
     private static JsonElement embedded(ByteString bytes) {
         try {
             return bytes.isValidUtf8()

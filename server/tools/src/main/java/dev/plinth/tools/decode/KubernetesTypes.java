@@ -18,7 +18,10 @@ final class KubernetesTypes {
     private static final Pattern API_VERSION =
             Pattern.compile("(?:([a-z]+)(?:[a-z.]*\\.k8s\\.io)?/)?v([0-9][a-z0-9]*)");
 
-    /** A version that Kubernetes 1.34 stores and the library lacks, and the one that it became. */
+    /**
+     * Maps an API version that Kubernetes 1.34 stores, but that the library lacks, to its successor
+     * with the same schema.
+     */
     private static final Map<String, String> SAME_SCHEMA =
             Map.of("resource.k8s.io/v1beta2", "resource.k8s.io/v1");
 

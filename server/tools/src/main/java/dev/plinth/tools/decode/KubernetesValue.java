@@ -16,7 +16,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts a value below {@code /registry/} to JSON.
+ * Converts a value that Kubernetes stores below {@code /registry/} to JSON. The first bytes show
+ * its format:
  *
  * <pre>
  * 6b 38 73 00 message      Unknown { TypeMeta 1 { apiVersion 1, kind 2 }, raw 2, … }

@@ -16,7 +16,10 @@ import io.grpc.MethodDescriptor;
 import java.util.List;
 import java.util.Map;
 
-/** {@code autopilot status}, {@code pause} and {@code resume}. One member speaks for all. */
+/**
+ * Runs {@code plinth ctl autopilot status}, {@code pause} and {@code resume}. It calls only one
+ * member, whose response has the state of all members.
+ */
 public final class AutopilotControl {
     private final ParsedFlags flags;
     private final Console console;
@@ -47,7 +50,8 @@ public final class AutopilotControl {
             console.println(summary(status));
             console.print(layout == Layout.TABLE ? table(status) : lines(status));
         } else {
-            // The others may not have applied the change yet, but will before their next action.
+            // The other members may not have applied the change yet, but will before their next
+            // action.
             console.println(
                     command.equals("pause")
                             ? "Autopilot is paused. An action that has begun still runs to its end."

@@ -39,8 +39,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code backup status} and {@code backup now}. Both go to the leader of each store, which makes
- * its backup.
+ * Runs {@code plinth ctl backup status} and {@code backup now}. Both commands call the leader of
+ * each store, because the leader makes that store's continuous backup.
  */
 public final class BackupControl {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -51,7 +51,7 @@ public final class BackupControl {
     /**
      * The backup of one keyspace.
      *
-     * @param status null if its leader has given none
+     * @param status null if the keyspace's leader has not reported one
      * @param problems why it cannot be restored, or keeps failing; empty if all is well
      */
     public record OfKeyspace(String name, @Nullable BackupStatus status, List<String> problems) {}
@@ -74,9 +74,14 @@ public final class BackupControl {
     private final Console console;
     private final ClientSettings settings;
     private final Layout layout;
+
+    /** The reasons for waiting that were printed, so that each is printed only once. */
     private final Set<String> told = new LinkedHashSet<>();
 
-    /** Whether the cluster has some, and {@code --keyspace} has not chosen one store. */
+    /**
+     * Whether the command includes the keyspaces: the cluster has some, and {@code --keyspace} has
+     * not chosen one store.
+     */
     private boolean coversKeyspaces;
 
     /** Checks the flags. */
@@ -157,7 +162,10 @@ public final class BackupControl {
                                         .reduce(0, Math::max)));
     }
 
-    /** A target that is down fails for all keyspaces, so not each gets a line. */
+    /**
+     * Returns a line for each keyspace that has problems, up to a limit. Without the limit, a
+     * target that is down would print a line for every keyspace.
+     */
     private static List<String> problems(List<OfKeyspace> all) {
         List<OfKeyspace> failing = all.stream().filter(each -> !each.problems().isEmpty()).toList();
         List<String> lines = new ArrayList<>();
@@ -235,6 +243,9 @@ public final class BackupControl {
         }
     }
 
+    /**
+     * Waits until the chosen store is backed up. Looks for its leader again whenever that changes.
+     */
     private BackupStatus awaitStore(Deadline end) throws CallFailure, ToolFailure {
         boolean hasFoundLeader = false;
         do {
@@ -259,7 +270,10 @@ public final class BackupControl {
                 "the backup has not finished within --timeout; see plinth ctl backup status");
     }
 
-    /** Returns null if the time is up, or if the member no longer leads. */
+    /**
+     * Asks the leader to back up now, and waits until it has done so. Returns its status then, or
+     * null if the time is up or the member no longer leads.
+     */
     private @Nullable BackupStatus hurry(EtcdClient leader, Deadline end)
             throws CallFailure, ToolFailure {
         boolean isFull = flags.isOn("full");
@@ -318,7 +332,10 @@ public final class BackupControl {
         return report;
     }
 
-    /** Tries the endpoints first, because this machine may not reach the URLs that members tell. */
+    /**
+     * Connects to the member that leads the store. This tries the endpoints first, and then the
+     * leader's client URLs, which this machine may not be able to reach.
+     */
     private EtcdClient leader() throws CallFailure {
         List<String> endpoints = new ArrayList<>(settings.endpoints());
         CallFailure failure = CallFailure.local("the cluster has no leader");

@@ -10,12 +10,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** Finds what no member can see alone: that only some of the voters would make the backup. */
+/**
+ * A check of {@code plinth ctl doctor} that needs the findings of all members: it warns if only
+ * some voters have {@code --backup-url}. The leader makes the backup, so the backup stops whenever
+ * one of the others leads.
+ */
 final class BackupFindings {
     private BackupFindings() {}
 
     /**
-     * @param examined by the members' IDs
+     * Returns the warning, if there is one.
+     *
+     * @param examined the findings of each examined member, by its ID
      */
     static List<Diagnosis> of(List<Member> members, Map<String, MemberFindings> examined) {
         List<String> without = new ArrayList<>();

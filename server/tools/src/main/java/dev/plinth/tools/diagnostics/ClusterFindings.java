@@ -19,9 +19,9 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * The findings about a whole cluster.
+ * The result of {@code plinth ctl doctor}: the findings of all members, merged into one list.
  *
- * @param level that of the worst finding, apart from those about the way back to etcd
+ * @param level the severity of the worst finding, apart from those about the way back to etcd
  * @param findings the worst first
  */
 record ClusterFindings(Severity level, List<Shared> findings) {
@@ -35,7 +35,7 @@ record ClusterFindings(Severity level, List<Shared> findings) {
     /**
      * Combines what the members have found, and adds what no member can see alone.
      *
-     * @param examined by the members' IDs
+     * @param examined the findings of each examined member, by its ID
      * @param missing findings about endpoints that could not be examined
      */
     static ClusterFindings of(
@@ -108,7 +108,8 @@ record ClusterFindings(Severity level, List<Shared> findings) {
                             "Add a member, or remove one."));
         }
         for (Member member : members) {
-            // One that was not examined has a finding for that, and may be a replica.
+            // Skip a learner that was not examined: another finding says so, and it may be a read
+            // replica, which is meant to stay a learner.
             MemberFindings checkup = examined.get(MemberIds.text(member.getID()));
             if (member.getIsLearner() && checkup != null && !checkup.isReplica()) {
                 findings.add(
@@ -148,7 +149,10 @@ record ClusterFindings(Severity level, List<Shared> findings) {
         return findings;
     }
 
-    /** The screen for people. A remedy that several findings in a row share is printed once. */
+    /**
+     * Formats the findings for people. A remedy that several findings in a row share is printed
+     * once.
+     */
     String text() {
         StringBuilder text = new StringBuilder();
         for (int i = 0; i < findings.size(); i++) {

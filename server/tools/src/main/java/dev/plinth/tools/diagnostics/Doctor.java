@@ -26,7 +26,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * {@code plinth ctl doctor}: examines the endpoints, then the other members at their client URLs.
+ * Runs {@code plinth ctl doctor}, which looks for problems in a cluster and names a remedy for
+ * each. It examines the given endpoints, and then the other members at their client URLs.
  */
 public final class Doctor {
     // The exit codes of monitoring plugins.
@@ -101,6 +102,7 @@ public final class Doctor {
         return Endpoint.of(endpoint).address();
     }
 
+    /** Examines the endpoints that have no result yet, in parallel, and records their results. */
     private void result(List<String> endpoints) {
         List<String> fresh =
                 endpoints.stream()
@@ -122,6 +124,7 @@ public final class Doctor {
                 .filter(member -> !examined.containsKey(MemberIds.text(member.getID())));
     }
 
+    /** Returns a warning for each member and each endpoint that could not be examined. */
     private List<Diagnosis> missing(List<Member> members) {
         List<Diagnosis> findings = new ArrayList<>();
         for (Member member : unexamined(members).toList()) {

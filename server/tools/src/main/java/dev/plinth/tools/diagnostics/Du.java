@@ -28,7 +28,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** {@code plinth ctl du}: asks a member, reads the keys of an etcd, or reads a file. */
+/**
+ * Runs {@code plinth ctl du}, which shows how much space the keys of each prefix take. A Plinth
+ * member measures itself. From a server that cannot, such as etcd, the command reads all keys. With
+ * {@code --file}, it reads a database file.
+ */
 public final class Du {
     private static final long LOCK_WAIT_NANOS = 1_000_000_000L;
 

@@ -33,10 +33,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one endpoint has told the doctor.
+ * The result of examining one endpoint for {@code plinth ctl doctor}.
  *
- * @param checkup null if the endpoint could not be examined
- * @param failure why not
+ * @param checkup the findings about the member; null if the endpoint could not be examined
+ * @param failure why the endpoint could not be examined; otherwise empty
  * @param isRefused whether it has responded, but refuses this user
  * @param members the cluster as the endpoint knows it; empty for a learner that is no replica
  */
@@ -46,7 +46,10 @@ record EndpointFindings(
         String failure,
         boolean isRefused,
         List<Member> members) {
-    /** etcd's default. Its API does not tell the real one. */
+    /**
+     * The election timeout that is assumed for an etcd member. It is the default, because etcd's
+     * API does not tell the real one.
+     */
     private static final double ELECTION_SECONDS = 1;
 
     private static final Pattern ALARM = Pattern.compile("alarm:(\\w+)");
@@ -134,7 +137,11 @@ record EndpointFindings(
                 checkup.slowCalls());
     }
 
-    /** It waits for silent members, so it may time out at one that can be examined otherwise. */
+    /**
+     * Returns the status of the member's steward; null if it has none, or if the call fails. The
+     * steward waits for members that do not respond, so this call may time out although the member
+     * can be examined.
+     */
     private static @Nullable AutopilotStatus stewardStatus(EtcdClient client, ParsedFlags flags) {
         try {
             return MemberRequests.askStore(
@@ -157,6 +164,9 @@ record EndpointFindings(
                 .getMembersList();
     }
 
+    /**
+     * Examines a member that cannot examine itself, such as etcd, by its status and its metrics.
+     */
     private static MemberFindings fromOutside(
             StatusResponse status, List<Member> members, String metrics) throws IOException {
         if (!metrics.contains("etcd_server_has_leader")) {

@@ -9,7 +9,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** How results are printed, as {@code --write-out} says. */
+/**
+ * The output formats ({@code --write-out}) of the {@code ctl} commands that etcdctl does not have,
+ * with helpers to print their results.
+ */
 public enum Layout {
     SIMPLE,
     TABLE,
@@ -38,7 +41,10 @@ public enum Layout {
         return SafeText.of(SafeText.bytes(text));
     }
 
-    /** Draws numbers, with a name in the last column, where its length cannot shift the others. */
+    /**
+     * Draws a table of numbers. The last column has a name, whose length therefore cannot shift the
+     * other columns.
+     */
     String draw(List<String> headers, List<List<String>> rows) {
         if (this == TABLE) {
             return Table.draw(headers, rows);

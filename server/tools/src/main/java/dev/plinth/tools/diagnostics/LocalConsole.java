@@ -22,7 +22,11 @@ import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.concurrent.CountDownLatch;
 
-/** {@code plinth ctl console}: runs a {@link ConsoleRelay} on loopback until the process ends. */
+/**
+ * Runs {@code plinth ctl console}, which serves a member's web console on loopback until the
+ * process ends. A {@link ConsoleRelay} passes the browser's requests on to the member, with this
+ * command's certificate or login.
+ */
 public final class LocalConsole {
     private static final int KEY_BYTES = 16;
 

@@ -19,16 +19,19 @@ import java.util.stream.Stream;
  * only if there are keyspaces. Thread-safe.
  */
 public final class MainStoreNote {
-    /** For the commands that report health, sizes and alarms. */
+    /** The advice for commands that report health, sizes and alarms. */
     public static final String STATUS = "plinth ctl keyspace status shows them.";
 
-    /** For the commands that also work at a keyspace's address. */
+    /** The advice for commands that also work at a keyspace's address. */
     public static final String ENDPOINTS = "For one of them, give its address in --endpoints.";
 
-    /** For the commands with that flag. */
+    /** The advice for commands that have the flag {@code --keyspace}. */
     public static final String FLAG = "For one of them, add --keyspace NAME.";
 
-    /** The command has done its work by then, so a member that has gone must not hold it up. */
+    /**
+     * The time limit for asking a member. It is short, because the command has done its work by
+     * then, and should not wait for a member that has gone.
+     */
     private static final long ASK_SECONDS = 2;
 
     private final AtomicLong keyspaces = new AtomicLong();
@@ -39,12 +42,18 @@ public final class MainStoreNote {
         return status;
     }
 
-    /** Asks for the status, for a command that needs none itself. It is empty after a failure. */
+    /**
+     * Asks a member for its status, to learn the number of keyspaces. Returns the status, which is
+     * empty if the call fails.
+     */
     public StatusResponse ask(EtcdClient client) {
         return ask(client, Deadline.after(ASK_SECONDS, TimeUnit.SECONDS));
     }
 
-    /** The same for a command whose result depends on the status. */
+    /**
+     * Like {@link #ask(EtcdClient)} with the command's own deadline, for a command whose result
+     * depends on the status.
+     */
     public StatusResponse ask(EtcdClient client, Deadline deadline) {
         try {
             return read(

@@ -28,11 +28,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** What the commands have in common when they ask a member. */
+/**
+ * Helpers with which Plinth's own {@code ctl} commands call a member. Most of these calls send and
+ * return a JSON document in a {@code StringValue}.
+ */
 public final class MemberRequests {
     private MemberRequests() {}
 
-    /** The request from the command's prefix, {@code --depth} and {@code --limit}. */
+    /**
+     * Builds the request of {@code du} or {@code top} from the command's prefix, {@code --depth}
+     * and {@code --limit}.
+     */
     static InsightRequest request(ParsedFlags flags, int millis) throws CommandFailure {
         InsightRequest request =
                 new InsightRequest(
@@ -50,7 +56,7 @@ public final class MemberRequests {
         return request;
     }
 
-    /** The end of {@code --command-timeout} and this much more time. */
+    /** Returns the deadline that is {@code --command-timeout} plus {@code moreMillis} from now. */
     public static Deadline deadline(ParsedFlags flags, long moreMillis) {
         return Deadline.after(flags.nanos("command-timeout"), TimeUnit.NANOSECONDS)
                 .offset(moreMillis, TimeUnit.MILLISECONDS);
@@ -76,7 +82,7 @@ public final class MemberRequests {
         return name.equals(Catalog.MAIN) ? "" : name;
     }
 
-    /** Like host names, the names of keyspaces have no case. */
+    /** Normalizes the name of a keyspace. Like host names, these names ignore case. */
     public static String keyspaceName(String typed) {
         return typed.strip().toLowerCase(Locale.ROOT);
     }
@@ -84,7 +90,8 @@ public final class MemberRequests {
     /**
      * Calls one of the {@link InsightCalls} of the store that {@code --keyspace} names.
      *
-     * @return null as for {@link #ask}, but only for the main store
+     * @return null if the server does not have the method. For a keyspace, that is a failure
+     *     instead
      */
     static <T> @Nullable T askStore(
             EtcdClient client,

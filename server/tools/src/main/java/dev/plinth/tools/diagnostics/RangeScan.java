@@ -15,8 +15,9 @@ import dev.plinth.tools.client.EtcdClient;
 import dev.plinth.tools.text.WorkProgress;
 
 /**
- * Measures live keys with nothing but etcd's API. It reads them at one revision, one page after the
- * other. A page is small at first, and grows while the values are small.
+ * Measures the space of the live keys for {@code ctl du}, on a server that offers only etcd's API.
+ * It reads all keys at one revision, one page after the other. A page is small at first, and grows
+ * while the values are small.
  */
 record RangeScan(EtcdClient client, ParsedFlags flags, WorkProgress progress) {
     private static final int PAGE_KEYS_MIN = 8;

@@ -16,13 +16,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * What {@code doctor --slow-calls} prints.
  *
- * @param missing why other members are not among them
+ * @param members the examined members
+ * @param missing for each member or endpoint that could not be examined, the reason
  */
 record SlowCallTables(List<OfMember> members, List<String> missing) {
     /**
      * One member's part.
      *
-     * @param slowCalls null if it keeps no record
+     * @param slowCalls null if the member keeps no record of slow calls
      */
     record OfMember(String name, String id, @Nullable SlowCallReport slowCalls) {}
 

@@ -8,7 +8,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Shows what a member's automation holds back, and why. */
+/**
+ * The findings of {@code plinth ctl doctor} about a member's steward: which automatic actions it
+ * waits with or holds back, and why.
+ */
 final class StewardFindings {
     private static final String TOPIC = "automation";
 

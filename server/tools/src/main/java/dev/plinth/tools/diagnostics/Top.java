@@ -23,15 +23,23 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code plinth ctl top}: has all endpoints count an interval at the same time, and adds them up.
+ * Runs {@code plinth ctl top}, which shows the users, addresses and key prefixes that cause the
+ * load. All endpoints count their calls during the same interval, and this class adds up their
+ * reports.
  */
 public final class Top {
     private static final String CLEAR_SCREEN = "\033[H\033[J";
 
-    /** Rows beyond those shown, so that a name that is small on one member still gets its sum. */
+    /**
+     * The least number of rows to ask each member for. That is more than are usually shown, so that
+     * the sum of a row also includes members on which it is small.
+     */
     private static final int SPARE_ROWS = 100;
 
-    /** A member that needs {@code top} is often overloaded, and responds late. */
+    /**
+     * Extra time for a response. Operators often run {@code top} when a member is overloaded and
+     * responds late.
+     */
     private static final long OVERLOAD_MILLIS = 25_000;
 
     /** The values of {@code --sort}. */
@@ -57,7 +65,7 @@ public final class Top {
         }
     }
 
-    /** What an endpoint has returned: one of the two. */
+    /** An endpoint's report. If that is null, {@code failure} says why. */
     private record Outcome(@Nullable TrafficReport report, String failure) {}
 
     private final ParsedFlags flags;
@@ -175,6 +183,7 @@ public final class Top {
         }
     }
 
+    /** Returns the rows to show, in the order of {@code --sort}. */
     private List<TrafficRow> first(List<TrafficRow> all) {
         return all.stream()
                 .sorted(Comparator.comparingLong(row -> -order.figure(row)))
@@ -243,7 +252,10 @@ public final class Top {
                 lines);
     }
 
-    /** Adds a cell in front of the watchers, but only if calls were held back. */
+    /**
+     * Inserts the cell for the waiting time before the column of watchers, but only if any call had
+     * to wait.
+     */
     private static List<String> withWaits(TrafficReport report, String cell, List<String> line) {
         List<String> cells = new ArrayList<>(line);
         if (report.total().waitedNanos() > 0) {
@@ -258,7 +270,10 @@ public final class Top {
                 : Amounts.seconds(row.waitedNanos() / 1e9 / row.calls());
     }
 
-    /** A single call in a long interval must not look like none. */
+    /**
+     * Formats calls per second. Low rates get a decimal and are at least 0.1, so that a single call
+     * does not look like none.
+     */
     private static String rate(long calls, TrafficReport report) {
         double rate = calls / report.seconds();
         return calls > 0 && rate < 9.95

@@ -25,8 +25,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether etcd could take the place of one Plinth member. The findings are at most notes, because
- * an operator may have closed that way on purpose. See "Go back to etcd" in
+ * The check of {@code plinth ctl doctor} for whether etcd could replace a Plinth member. Some
+ * features, such as keyspaces and prefix quotas, close this way back. The findings are at most
+ * notes, because an operator may have chosen those features on purpose. See "Go back to etcd" in
  * docs/operate/migration.md.
  *
  * @param members the cluster as this member knows it
@@ -41,7 +42,10 @@ record WayBack(
         @Nullable MemberReport catalog) {
     private static final long RECOMMENDED_BYTES_MAX = 8L << 30;
 
-    /** Needs no quorum. A question that fails gives a note, and the other findings still count. */
+    /**
+     * Asks a member for the facts, and returns the findings. This needs no quorum. If a call fails,
+     * the result is a note that says so.
+     */
     static List<Diagnosis> ask(
             EtcdClient client,
             ParsedFlags flags,

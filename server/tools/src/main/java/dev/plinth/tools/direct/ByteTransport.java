@@ -2,12 +2,13 @@ package dev.plinth.tools.direct;
 
 import java.io.IOException;
 
-/** The bytes of a connection. */
+/** A blocking stream of bytes to and from a server: a TCP connection, or TLS on top of one. */
 interface ByteTransport extends AutoCloseable {
     /**
      * Reads at least one byte.
      *
-     * @throws java.net.SocketTimeoutException if none came in time; the wire still works then
+     * @throws java.net.SocketTimeoutException if none came in time; the connection is still usable
+     *     then
      * @throws java.io.EOFException if the server has closed the connection
      */
     int read(byte[] into, int offset, int length) throws IOException;

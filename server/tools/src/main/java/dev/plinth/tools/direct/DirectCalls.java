@@ -39,20 +39,27 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes small calls to a server that can be reached at the first attempt. It never reports why a
- * connection fails: gRPC then takes over, with its retries and its messages. So it does for
- * proxies, Unix sockets and large requests.
+ * Makes the unary gRPC calls of {@code plinth ctl} over a blocking socket, because starting
+ * grpc-java would take longer than the calls.
+ *
+ * <p>This handles only the usual case: a small request to a server that can be reached at the first
+ * attempt. It leaves proxies, Unix sockets, large requests and failed connections to grpc-java,
+ * which has its own retries and error messages.
  */
 public final class DirectCalls implements Shortcut {
     /** How long to wait for a connection if there is no other address to try. */
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** The same if there is one. gRPC tries all servers at once. */
+    /**
+     * How long to wait for a connection if there are other addresses. It is short, because gRPC can
+     * then take over, and try all servers at once.
+     */
     private static final long HASTE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
     /** The header for the time limit has room for eight digits. */
     private static final long TIMEOUT_MAX = 99_999_999;
 
+    /** A gRPC message begins with a flag for compression and its length. */
     private static final int PREFIX_BYTES = 1 + Integer.BYTES;
 
     private final EngineSettings settings;
@@ -73,7 +80,10 @@ public final class DirectCalls implements Shortcut {
         this.verifier = verifier;
     }
 
-    /** Returns null if the settings need gRPC, which includes all that are wrong. */
+    /**
+     * Creates the shortcut. Returns null if the settings need gRPC, or are wrong, because gRPC then
+     * reports the error.
+     */
     public static @Nullable DirectCalls of(EngineSettings settings, RandomGenerator random) {
         TlsFiles files = Objects.requireNonNullElse(settings.tls(), TlsFiles.NONE);
         List<Endpoint> servers = new ArrayList<>(settings.endpoints());
@@ -183,7 +193,10 @@ public final class DirectCalls implements Shortcut {
         }
     }
 
-    /** Whether the values need no repair, and leave half of a frame for the other headers. */
+    /**
+     * Whether the headers' values are printable ASCII, and leave half of a frame for the other
+     * headers.
+     */
     private static boolean arePlain(Map<String, String> headers) {
         String all = String.join("", headers.values());
         return all.length() < Frames.PAYLOAD_MAX / 2 && all.matches("[ -~]*");
@@ -255,7 +268,10 @@ public final class DirectCalls implements Shortcut {
         }
     }
 
-    /** With a choice, most of the call's time must remain for the other addresses. */
+    /**
+     * Returns how many nanoseconds to wait for a connection. If there are other servers or
+     * addresses, most of the call's time must remain for them.
+     */
     private long patience(int addresses, @Nullable Deadline deadline) {
         long left =
                 deadline == null ? PATIENCE_NANOS : deadline.timeRemaining(TimeUnit.NANOSECONDS);
@@ -272,7 +288,10 @@ public final class DirectCalls implements Shortcut {
         }
     }
 
-    /** Asks on another thread, because a lookup has no time limit. */
+    /**
+     * Resolves a host name; the result is empty if that fails. The lookup runs on another thread,
+     * because it has no time limit of its own.
+     */
     private List<InetAddress> lookUp(String host, @Nullable Deadline deadline)
             throws TimeoutException, InterruptedException {
         FutureTask<InetAddress[]> lookup = new FutureTask<>(() -> RouteResolver.addresses(host));

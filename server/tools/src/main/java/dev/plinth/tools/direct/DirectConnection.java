@@ -17,7 +17,10 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** An HTTP/2 connection that carries one call at a time. One thread at a time. */
+/**
+ * A minimal HTTP/2 client connection for {@link DirectCalls}. It carries one call at a time, and
+ * only one thread at a time may use it.
+ */
 final class DirectConnection implements AutoCloseable {
     /** Adds TLS to a connection, if it needs that. */
     @FunctionalInterface
@@ -34,12 +37,16 @@ final class DirectConnection implements AutoCloseable {
     /** gRPC for Java probes no more often than this, whatever the user asks for. */
     private static final long PROBE_NANOS_MIN = TimeUnit.SECONDS.toNanos(10);
 
-    /** Nobody reads between calls, so the server may have closed an older connection unnoticed. */
+    /**
+     * How long an idle connection may be reused. Nothing reads from it between calls, so the server
+     * may have closed it unnoticed.
+     */
     private static final long REUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
-     * Windows are never renewed. A connection that has carried this much gets no further call, so
-     * each call finds enough of them in both directions.
+     * A connection that has carried this many bytes gets no further call. This class never updates
+     * the flow-control windows, so the limit makes sure that each call fits into what is left of
+     * them.
      */
     private static final int REUSE_BYTES = FIRST_WINDOW - Frames.PAYLOAD_MAX;
 
@@ -114,6 +121,7 @@ final class DirectConnection implements AutoCloseable {
         lastHeard = System.nanoTime();
     }
 
+    /** Applies the server's settings, and queues their acknowledgement. */
     private void adopt(ByteBuffer theirs) {
         while (theirs.hasRemaining()) {
             short name = theirs.getShort();
@@ -131,6 +139,7 @@ final class DirectConnection implements AutoCloseable {
         return takesCalls && bodyBytes <= streamWindow;
     }
 
+    /** Whether this connection may be reused for another call. */
     boolean isFresh() {
         return takesCalls && carried < REUSE_BYTES && System.nanoTime() - lastHeard < REUSE_NANOS;
     }
@@ -182,6 +191,7 @@ final class DirectConnection implements AutoCloseable {
         }
     }
 
+    /** Fails the call with the status that grpc-java reports for this kind of exception. */
     private void broke(Exception cause, Response response) {
         if (Thread.currentThread().isInterrupted()) {
             response.fail(Status.CANCELLED, "interrupted");

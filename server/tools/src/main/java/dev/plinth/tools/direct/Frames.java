@@ -7,7 +7,10 @@ import java.io.IOException;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 
-/** Reads and writes the frames of HTTP/2. A read that ran out of time can be repeated. */
+/**
+ * Reads and writes the HTTP/2 frames of a {@link DirectConnection}. A read that ran out of time can
+ * be repeated.
+ */
 final class Frames {
     static final int DATA = 0;
     static final int HEADERS = 1;
@@ -92,6 +95,7 @@ final class Frames {
         }
     }
 
+    /** Takes the remaining bytes out of a buffer. */
     static byte[] rest(ByteBuffer buffer) {
         byte[] bytes = new byte[buffer.remaining()];
         buffer.get(bytes);

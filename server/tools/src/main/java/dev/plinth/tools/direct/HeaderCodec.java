@@ -10,8 +10,9 @@ import java.net.ProtocolException;
 import java.util.HashMap;
 import java.util.Map;
 
-/** The header blocks of one connection. */
+/** Encodes and decodes the HTTP/2 header blocks (HPACK) of one {@link DirectConnection}. */
 final class HeaderCodec {
+    /** The largest value of HPACK's 7-bit length. It means that more bytes of the length follow. */
     private static final int MORE = 0x7F;
 
     private final DefaultHttp2HeadersDecoder decoder = new DefaultHttp2HeadersDecoder(false);
@@ -27,6 +28,7 @@ final class HeaderCodec {
         return block.toByteArray();
     }
 
+    /** Writes a string with its length as an HPACK integer, without Huffman coding. */
     private static void write(ByteArrayOutputStream block, String text) {
         block.write(Math.min(text.length(), MORE));
         for (int rest = text.length() - MORE; rest >= 0; rest = rest > MORE ? rest >> 7 : -1) {

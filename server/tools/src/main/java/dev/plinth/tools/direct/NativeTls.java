@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 public final class NativeTls implements ByteTransport {
     private static final boolean IS_AVAILABLE = load();
 
-    /** More than a record. */
+    /** Larger than a TLS record. */
     private static final int BUFFER_BYTES = 32 << 10;
 
     /** As in Netty, the verifier sees only so many of the server's certificates. */
@@ -68,8 +68,8 @@ public final class NativeTls implements ByteTransport {
     }
 
     /**
-     * Whether a key is on an elliptic curve, and BoringSSL finds that it belongs to the
-     * certificate. The JDK's check of that takes a new process a fifth of a second.
+     * Whether BoringSSL confirms that a private key belongs to its certificate. This tries only
+     * keys on elliptic curves, for which the JDK's check takes a new process a fifth of a second.
      */
     public static boolean accepts(Identity identity) {
         if (!IS_AVAILABLE || !(identity.key() instanceof ECKey)) {
@@ -98,7 +98,7 @@ public final class NativeTls implements ByteTransport {
             throws IOException {
         Session session = Session.open(identity, verifier, host);
         try {
-            // Like Netty, name only hosts that have a domain.
+            // Like Netty, send the server name (SNI) only if it has a domain.
             if (isName && host.contains(".")) {
                 SSL.setTlsExtHostName(session.ssl, host);
             }
@@ -138,8 +138,8 @@ public final class NativeTls implements ByteTransport {
             SSL.bioSetByteBuffer(session.bio, unread, received.remaining(), false);
             int result = operation.getAsInt();
             int error = result > 0 ? SSL.SSL_ERROR_NONE : SSL.getError(session.ssl, result);
-            // The errors belong to the system's thread, which a virtual one may leave when it
-            // waits.
+            // BoringSSL keeps its errors per platform thread, and a virtual thread may move to
+            // another one when it waits.
             SSL.clearError();
             received.position(received.limit() - SSL.bioLengthByteBuffer(session.bio));
             while (SSL.bioLengthNonApplication(session.bio) > 0) {
@@ -198,7 +198,10 @@ public final class NativeTls implements ByteTransport {
             }
         }
 
-        /** Offers a part of what Netty offers. These suites exist only since TLS 1.2. */
+        /**
+         * Creates the native objects. They offer a subset of Netty's algorithms, whose cipher
+         * suites need at least TLS 1.2.
+         */
         private void configure() throws Exception {
             context = SSLContext.make(SSL.SSL_PROTOCOL_ALL, SSL.SSL_MODE_CLIENT);
             if (!SSLContext.setCipherSuite(context, "ECDHE+AESGCM", false)
@@ -214,6 +217,7 @@ public final class NativeTls implements ByteTransport {
             bio = SSL.bioNewByteBuffer(ssl, BUFFER_BYTES);
         }
 
+        /** Sets the client's certificate and key. */
         private void show(Identity identity) throws Exception {
             StringBuilder certificates = new StringBuilder();
             for (X509Certificate one : identity.chain()) {
@@ -239,6 +243,7 @@ public final class NativeTls implements ByteTransport {
             }
         }
 
+        /** Copies a text into a memory buffer (BIO) of BoringSSL, which the caller frees. */
         private static long memory(String text) throws Exception {
             ByteBuffer bytes = ByteBuffer.allocateDirect(text.length());
             long memory = SSL.newMemBIO();

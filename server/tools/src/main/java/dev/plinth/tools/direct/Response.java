@@ -9,7 +9,10 @@ import java.nio.ByteBuffer;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Collects the response to a call. Its failures have the codes and texts of gRPC for Java. */
+/**
+ * Collects the response to a unary gRPC call from the HTTP/2 frames of a {@link DirectConnection}.
+ * Its failures have the same codes and texts as in grpc-java.
+ */
 final class Response {
     private final int bytesMax;
     private final ByteBuffer prefix = ByteBuffer.allocate(1 + Integer.BYTES);
@@ -61,7 +64,9 @@ final class Response {
         hasHead = true;
     }
 
-    /** For responses of a proxy that does not speak gRPC. */
+    /**
+     * Converts an HTTP status to a gRPC status, for responses of a proxy that does not speak gRPC.
+     */
     private static Status ofHttp(String code) {
         return switch (code) {
             case "400", "431" -> Status.INTERNAL;
@@ -73,7 +78,10 @@ final class Response {
         };
     }
 
-    /** A plus is no blank here, and a lone % stays as it is. */
+    /**
+     * Undoes the percent-encoding of {@code grpc-message}. Unlike in a URL, a plus stays a plus,
+     * and a lone % stays as it is.
+     */
     private static @Nullable String unescape(@Nullable String text) {
         return text == null || text.indexOf('%') < 0
                 ? text

@@ -17,7 +17,7 @@ final class TcpTransport implements ByteTransport {
     private final LongSupplier nanosLeft;
 
     /**
-     * Creates a wire that is not connected yet.
+     * Creates a socket that is not connected yet.
      *
      * @param nanosLeft how long the next wait may take
      */

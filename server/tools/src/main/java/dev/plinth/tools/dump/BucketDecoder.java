@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Formats the entries of etcd's buckets as text. */
+/** Formats the entries of the buckets in etcd's database as text, for {@code plinth dump-db}. */
 final class BucketDecoder {
     private static final int REVISION_BYTES = 17;
     private static final int TOMBSTONE_BYTES = 18;

@@ -9,9 +9,9 @@ import java.util.Locale;
 import java.util.Set;
 
 /**
- * Formats messages as one line, as etcd 3.5 and 3.6 do: {@code name:value } for a number, {@code
- * name:"value" } for text and bytes, {@code name:<fields> } for a message. Fields are in the order
- * of their declaration; fields that are not set are left out.
+ * Formats protobuf messages as one line, as etcd 3.5 and 3.6 do: {@code name:value } for a number,
+ * {@code name:"value" } for text and bytes, {@code name:<fields> } for a message. Fields are in the
+ * order of their declaration; fields that are not set are left out.
  */
 final class CompactText {
     static final String REMOVED = "<value removed>";
@@ -65,7 +65,8 @@ final class CompactText {
     }
 
     /**
-     * etcd's tool hides only the password of one request, and prints hashes. This one hides more.
+     * Whether a field's value must be hidden. etcd's tool hides only the password of one request,
+     * but this tool also hides password hashes and tokens.
      */
     private static boolean isSecret(FieldDescriptor field) {
         return SECRETS.contains(field.getName());

@@ -9,8 +9,9 @@ import java.util.HexFormat;
 import java.util.List;
 
 /**
- * Decodes payloads with a program that the user provides. The program receives one line of
- * hexadecimal digits for each entry and responds with a line {@code STATUS|DATA}.
+ * Decodes the payloads of log entries with the program in {@code dump-logs -stream-decoder}. The
+ * program receives one line of hexadecimal digits for each entry and responds with a line {@code
+ * STATUS|DATA}.
  */
 final class DecoderProgram implements AutoCloseable {
     private static final String NO_FORMAT =
@@ -34,7 +35,9 @@ final class DecoderProgram implements AutoCloseable {
         responses = process.inputReader(StandardCharsets.UTF_8);
     }
 
-    /** The columns decoder status and decoded data. */
+    /**
+     * Sends a payload to the program. Returns its status and the decoded data, separated by a tab.
+     */
     String decode(byte[] payload) throws IOException {
         requests.write(HexFormat.of().formatHex(payload));
         requests.newLine();

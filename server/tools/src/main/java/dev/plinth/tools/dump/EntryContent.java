@@ -23,7 +23,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 
-/** The content of a log entry. */
+/**
+ * The decoded content of an entry of the write-ahead log, as {@code plinth dump-logs} prints it.
+ */
 sealed interface EntryContent {
     /** Releases up to 3.6 can embed a V2 request in this field of the current request. */
     int EMBEDDED_V2 = 2;
@@ -31,10 +33,10 @@ sealed interface EntryContent {
     /** Methods of V2 requests. */
     Set<String> METHODS = Set.of("GET", "QGET", "PUT", "POST", "DELETE", "SYNC");
 
-    /** The columns type and data of a line. */
+    /** Returns the entry's type and its data, separated by a tab. */
     String text();
 
-    /** A current request. */
+    /** A request of the V3 API. */
     record Internal(InternalRaftRequest request) implements EntryContent {
         @Override
         public String text() {
@@ -43,7 +45,7 @@ sealed interface EntryContent {
     }
 
     /**
-     * A request for the V2 store, which etcd up to 3.5 has besides the current one.
+     * A request for the V2 store, which etcd up to 3.5 has besides the V3 store.
      *
      * @param nanos time since the epoch
      */

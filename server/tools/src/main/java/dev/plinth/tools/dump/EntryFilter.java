@@ -9,7 +9,10 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
-/** Selects entries by the kinds in {@code -entry-type}. */
+/**
+ * Selects the log entries that {@code plinth dump-logs} prints, by the kinds in {@code
+ * -entry-type}.
+ */
 final class EntryFilter {
     static final String DEFAULT = "Normal,ConfigChange";
 

@@ -5,7 +5,10 @@ import dev.plinth.cli.CommandFailure;
 import dev.plinth.mvcc.backend.BackendHash;
 import java.io.IOException;
 
-/** {@code hash}: prints the storage hash, which leaves out data that may differ between members. */
+/**
+ * {@code plinth dump-db hash}: prints the storage hash, which leaves out data that may differ
+ * between members.
+ */
 final class HashCommand extends DumpDbCommand {
     HashCommand(DumpContext context) {
         super(

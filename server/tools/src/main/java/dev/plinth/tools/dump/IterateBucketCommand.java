@@ -10,7 +10,10 @@ import dev.plinth.text.RawText;
 import java.io.IOException;
 import java.lang.foreign.ValueLayout;
 
-/** {@code iterate-bucket}: prints the entries of a bucket, starting with the last key. */
+/**
+ * {@code plinth dump-db iterate-bucket}: prints the entries of a bucket, starting with the last
+ * key.
+ */
 final class IterateBucketCommand extends DumpDbCommand {
     IterateBucketCommand(DumpContext context) {
         super(

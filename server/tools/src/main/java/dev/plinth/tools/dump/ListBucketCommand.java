@@ -5,7 +5,7 @@ import dev.plinth.cli.CommandFailure;
 import dev.plinth.pagestore.Cursor;
 import java.io.IOException;
 
-/** {@code list-bucket}: prints the names of the buckets. */
+/** {@code plinth dump-db list-bucket}: prints the names of the buckets. */
 final class ListBucketCommand extends DumpDbCommand {
     ListBucketCommand(DumpContext context) {
         super(

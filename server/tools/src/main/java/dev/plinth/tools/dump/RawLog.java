@@ -17,9 +17,10 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Prints each record of a log as one line, without checking snapshot marks or the order, and
- * continues after records with a wrong CRC. A CRC covers all records before its own, so after one
- * damaged record all CRCs are wrong, up to the next CRC record, which starts anew. Not thread-safe.
+ * Runs {@code plinth dump-logs -raw}. It prints each record of the write-ahead log as one line,
+ * without checking snapshot marks or the order, and continues after records with a wrong CRC. A CRC
+ * covers all records before its own, so after one damaged record all CRCs are wrong, up to the next
+ * CRC record, which starts anew. Not thread-safe.
  */
 final class RawLog {
     private static final String SUFFIX = ".wal";
@@ -169,7 +170,13 @@ final class RawLog {
         return text.append(' ').toString();
     }
 
-    /** A message of numbers in the fields 1 to 3 and bytes in field 4. */
+    /**
+     * The fields of a record's protobuf message. All kinds of records fit this form: numbers in the
+     * fields 1 to 3, and bytes in field 4.
+     *
+     * @param numbers indexed by field number. An entry has its type, term and index there, a state
+     *     has term, vote and commit index, and a snapshot mark has index and term
+     */
     private record Fields(long[] numbers, ByteString bytes) {
         static Fields of(MemorySegment data) throws IOException {
             long[] numbers = new long[4];

@@ -12,8 +12,8 @@ import dev.plinth.tools.dump.BucketDecoder.RevisionBytes;
 import java.io.IOException;
 
 /**
- * {@code scan-keys}: prints the keys on all leaf pages. It does not use the tree, so it also finds
- * keys on freed pages.
+ * {@code plinth dump-db scan-keys}: prints the keys on all leaf pages of a database file. It does
+ * not use the tree, so it also finds keys on freed pages.
  */
 final class ScanKeysCommand extends DumpDbCommand {
     /** Pages 0 and 1 are meta pages. */

@@ -19,8 +19,9 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 
 /**
- * {@code snapshot save --all-stores}. It saves the stores one after the other, so their snapshots
- * are of slightly different moments.
+ * Runs {@code plinth ctl snapshot save --all-stores}, which writes snapshots of the main store and
+ * of all keyspaces into one {@link SnapshotArchive}. It saves the stores one after the other, so
+ * their snapshots are of slightly different moments.
  */
 public record AllStoresSaver(Invocation run) {
     /** Writes the snapshot of the main store. */
@@ -39,7 +40,8 @@ public record AllStoresSaver(Invocation run) {
     public Saved save(String file, MainStore main) throws CallFailure, IOException {
         try (MemberConnections members = new MemberConnections(run.flags(), run.settings());
                 SnapshotFile out = new SnapshotFile(run.directory(), file)) {
-            // First, so that the main store's snapshot lists each keyspace that the file has.
+            // List the keyspaces first, so that the main store's snapshot lists each keyspace that
+            // the file has.
             Response<MemberReport> first =
                     members.first(new MemberReport.Request("", MemberReport.Detail.CATALOG));
             List<KeyspaceEntry> keyspaces =
@@ -71,7 +73,8 @@ public record AllStoresSaver(Invocation run) {
                                     .writeTo(zip);
                     run.console().error("saved " + title + ": " + Amounts.bytes((double) bytes));
                 } catch (CallFailure | RefusedException e) {
-                    // Its file stays incomplete, so a restore names it too.
+                    // Its entry in the archive stays incomplete, so a restore reports it as missing
+                    // too.
                     failed.add(each.name());
                     run.warn("cannot save " + title + ": " + e.getMessage());
                 }

@@ -29,7 +29,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The subcommands that change keyspaces. */
+/**
+ * Runs the subcommands of {@code plinth ctl keyspace} that change something: {@code create}, {@code
+ * update}, {@code delete}, {@code undelete}, {@code disarm}, {@code repair} and {@code restore}.
+ * Each builds a {@link ChangeRequest} from the flags, sends it with a {@link ChangeSubmitter}, and
+ * prints the outcome.
+ */
 final class ChangeCommands {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
     private static final List<String> SOURCE_FLAGS =
@@ -101,7 +106,10 @@ final class ChangeCommands {
         followUps.warnOfClosedPort(Address.NONE, outcome);
     }
 
-    /** Returns false if there is no such keyspace. Waits for one that is being created. */
+    /**
+     * Handles {@code --if-missing}. If the keyspace exists, this says so and returns true. If it is
+     * still being created, this waits for that first.
+     */
     private boolean acceptsExisting(Response<MemberReport> first, ChangeRequest.Settings wanted)
             throws CallFailure, ToolFailure {
         var end = ChangeSubmitter.end(flags);
@@ -193,7 +201,8 @@ final class ChangeCommands {
                         + (keep == 0
                                 ? " for good."
                                 : ". Its files stay for " + flags.text("keep") + "."));
-        // With the ID, so that it cannot hit a successor that was made while the user typed.
+        // Send the ID, so that this cannot delete a keyspace that has taken over the name while the
+        // user typed.
         Outcome outcome =
                 new ChangeSubmitter(run, members, first)
                         .make(change(Action.DELETE, entry.id(), null, keep));
@@ -233,7 +242,8 @@ final class ChangeCommands {
         Survey<MemberReport> survey =
                 members.reports(new MemberReport.Request(name, Detail.REPLICAS));
         String id = live(survey).id();
-        // The replica that has caused the alarm may have stopped.
+        // Choose a member whose replica knows a leader. The replica that has caused the alarm may
+        // have stopped.
         Response<MemberReport> maker =
                 survey.responses().values().stream()
                         .filter(response ->
@@ -290,6 +300,7 @@ final class ChangeCommands {
         return found.getFirst();
     }
 
+    /** Returns the member whose replica has stopped. Throws unless there is exactly one. */
     private MemberReport.Member stopped(Survey<MemberReport> survey, String id) throws ToolFailure {
         List<MemberReport.Member> stopped =
                 survey.members().stream()
@@ -371,6 +382,10 @@ final class ChangeCommands {
         }
     }
 
+    /**
+     * Asks the endpoints for the catalog, and returns the report of the member that will make the
+     * change.
+     */
     private Response<MemberReport> first() throws CallFailure {
         return members.first(new MemberReport.Request(name, Detail.CATALOG));
     }

@@ -14,9 +14,23 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Says what a change has done, and how clients connect. */
+/**
+ * Prints the result of a {@code plinth ctl keyspace} command that has changed something: what it
+ * has done, and how clients connect.
+ */
 record ChangeMessages(Console console, Layout layout) {
-    /** What {@code -w json} prints. The fields are those of {@link Outcome}. */
+    /**
+     * What {@code -w json} prints.
+     *
+     * @param keyspace the keyspace after the change
+     * @param endpoints the URLs at which clients reach it
+     * @param addedToMain the caller's names, which the main store has got so that it still admits
+     *     the caller
+     * @param former the keyspace that a deletion or a restore has ended
+     * @param formerFiles where the member keeps the files of {@code former}
+     * @param isStarting whether the keyspace does not serve yet
+     * @param gains a sentence for each store to which clients have gained access
+     */
     private record Document(
             @Nullable KeyspaceEntry keyspace,
             List<String> endpoints,
@@ -27,6 +41,8 @@ record ChangeMessages(Console console, Layout layout) {
             List<String> gains) {}
 
     /**
+     * Prints the sentence, and then the details of the outcome.
+     *
      * @param showsAccess whether to say how clients connect
      */
     void print(
@@ -104,7 +120,7 @@ record ChangeMessages(Console console, Layout layout) {
                 layout == Layout.JSON
                         ? Layout.json(main)
                         : Layout.safe("The main store has " + names(main) + "."));
-        // The document is only the list of names.
+        // The JSON document has only the names, so the other lines go to the error stream.
         Consumer<String> out = layout == Layout.JSON ? console::error : console::println;
         outcome.gains().stream().map(Layout::safe).forEach(out);
     }
@@ -127,6 +143,10 @@ record ChangeMessages(Console console, Layout layout) {
         return lines;
     }
 
+    /**
+     * Returns the URLs at which clients reach a keyspace. Server names and client names need TLS,
+     * so plain URLs count only for a keyspace with a port and without client names.
+     */
     private static List<String> endpoints(Address address, List<MemberReport.Member> members) {
         Stream<Endpoint> urls =
                 members.stream()

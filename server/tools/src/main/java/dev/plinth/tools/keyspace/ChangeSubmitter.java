@@ -18,16 +18,24 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Lets all members check a change, and one of them make it.
+ * Sends a change of a keyspace to the cluster. All members can check the change first, and then one
+ * member makes it.
  *
- * @param maker the member that makes it
+ * @param maker the report and the endpoint of the member that makes the change
  */
 record ChangeSubmitter(
         Invocation run, MemberConnections members, MemberConnections.Response<MemberReport> maker) {
-    /** A member takes longer than a usual call to tell that the cluster has not agreed. */
+    /**
+     * Extra time beyond {@code --command-timeout}. A member needs it to report that the cluster has
+     * not committed the change.
+     */
     private static final long PATIENCE_MILLIS = 10_000;
 
-    /** Each member has its own ports, certificate, disk and clients. */
+    /**
+     * Asks all members whether the change would work, because each has its own ports, certificate,
+     * disk and clients. Throws if a member refuses it. Without {@code --force}, this also throws if
+     * the change may shut clients out of the main store.
+     */
     void check(ChangeRequest change) throws CallFailure {
         List<MemberReport.Member> all = maker.document().members();
         MemberConnections.Survey<Outcome> survey =
@@ -67,6 +75,7 @@ record ChangeSubmitter(
         }
     }
 
+    /** Asks the chosen member to make the change, and waits for the outcome. */
     Outcome make(ChangeRequest change) throws CallFailure, ToolFailure {
         try {
             return members.call(
@@ -91,9 +100,10 @@ record ChangeSubmitter(
     }
 
     /**
-     * Makes a change that needs a snapshot file.
+     * Makes a change that needs a snapshot file: checks the change, uploads the file, and waits for
+     * the outcome.
      *
-     * @param revision that of the snapshot, for a restore
+     * @param revision the revision of the snapshot, for a restore
      */
     Outcome make(ChangeRequest change, Path snapshot, long revision)
             throws CallFailure, ToolFailure, IOException {
@@ -113,6 +123,7 @@ record ChangeSubmitter(
                 : MemberRequests.deadline(flags, PATIENCE_MILLIS);
     }
 
+    /** Returns the failure for a change that has not finished in time. */
     static ToolFailure late(String keyspace) {
         return ToolFailure.error(
                 "the change has not finished in time, but may still take effect; see plinth ctl keyspace list, and status "

@@ -11,11 +11,15 @@ import dev.plinth.server.diagnostics.Amounts;
 import dev.plinth.tools.client.CallFailure;
 import java.util.List;
 
-/** Warns of what a successful change leaves to the operator. Nothing here fails the command. */
+/**
+ * Prints warnings after a successful change of a keyspace, if the operator still has something to
+ * do. None of them makes the command fail.
+ */
 record FollowUpWarnings(Invocation run, MemberConnections members) {
     /**
-     * A client resumes its watch at the revision that it had reached, whichever store responds. It
-     * then gets no error, and no events until that store has reached the revision too.
+     * Warns if another keyspace has had the same name, because its clients must be restarted. A
+     * client resumes its watch at the revision that it had reached, whichever store responds. It
+     * then gets no error, and no events until the new store has reached that revision too.
      *
      * @param before a report from before the change
      */
@@ -30,7 +34,10 @@ record FollowUpWarnings(Invocation run, MemberConnections members) {
         }
     }
 
-    /** Another program may have the port, which a member only learns when it tries to open it. */
+    /**
+     * Prints the problems of the replicas after a keyspace has got a new port. Another program may
+     * use that port, which a member only learns when it tries to open it.
+     */
     void warnOfClosedPort(Address before, Outcome outcome) {
         KeyspaceEntry keyspace = outcome.keyspace();
         if (keyspace == null
@@ -54,7 +61,10 @@ record FollowUpWarnings(Invocation run, MemberConnections members) {
         }
     }
 
-    /** As in etcd, a larger quota does not end the alarm. */
+    /**
+     * Warns if a keyspace still refuses puts after its quota was changed: its database is too
+     * large, or it has the alarm NOSPACE. As in etcd, a larger quota does not end that alarm.
+     */
     void warnOfRefusedPuts(String endpoint, Outcome outcome) {
         KeyspaceEntry keyspace = outcome.keyspace();
         if (keyspace == null) {

@@ -14,15 +14,17 @@ import io.grpc.MethodDescriptor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Makes the backup of a keyspace reach the present. That of an idle one ends with its last change,
- * so it could not vouch for any later time.
+ * Brings the continuous backup of a keyspace up to date before {@code keyspace restore} reads it.
+ * The backup of an idle keyspace ends with its last change, so it cannot show by itself that no
+ * later change is missing.
  */
 record FreshBackup(Invocation run, MemberConnections members) {
     private static final long WAIT_SECONDS = 10;
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
-     * A failure is only a warning: the keyspace may be broken, and its backup good enough.
+     * Asks the keyspace's leader to back up now, and waits for that. A failure is only a warning,
+     * because the keyspace may be broken while its backup is good enough.
      *
      * @return false if the keyspace runs, but its backup has failed to reach the present
      */
@@ -31,7 +33,8 @@ record FreshBackup(Invocation run, MemberConnections members) {
     }
 
     /**
-     * A keyspace that has just been restored has no newest state until its first copy is stored.
+     * Waits for the first full copy of a keyspace that has none yet. After a keyspace was restored,
+     * its newest state cannot be restored until that copy is stored.
      */
     void awaitFirstCopy(MemberConnections.Survey<MemberReport> survey, String id) {
         var _ = request(survey, id, /* isOnlyIfNew= */ true);

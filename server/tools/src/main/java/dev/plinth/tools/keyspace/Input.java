@@ -17,7 +17,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Reads sizes, times and names from the flags, in the forms that people write. */
+/**
+ * Reads sizes, durations and names from the flags of {@code plinth ctl keyspace}, in the forms that
+ * people write. The methods throw a failure that names the flag if its value is invalid.
+ */
 record Input(ParsedFlags flags) {
     private static final Pattern SIZE =
             Pattern.compile("(?i)(\\d{1,19}(?:\\.\\d{1,9})?)\\h*(?:([kmgt])(i)?)?b?");
@@ -26,7 +29,10 @@ record Input(ParsedFlags flags) {
     private static final long BUMP_MAX = Long.MAX_VALUE / 1024;
     private static final int PORT_MAX = 65_535;
 
-    /** As in Kubernetes, G and GB are decimal, and Gi and GiB are binary. */
+    /**
+     * Returns {@code --quota} in bytes. As in Kubernetes, G and GB are decimal, and Gi and GiB are
+     * binary.
+     */
     long quotaBytes() throws CommandFailure {
         Matcher size = SIZE.matcher(flags.text("quota").strip());
         if (!size.matches()) {
@@ -77,7 +83,10 @@ record Input(ParsedFlags flags) {
         return bump;
     }
 
-    /** An ID as the members write it; empty if the command has none. */
+    /**
+     * Returns {@code --id} in the form that members use: lower case, without leading zeros. It is
+     * empty if the flag is not given.
+     */
     String id() {
         return flags.command().takes("id") ? plainId(flags.text("id")) : "";
     }
@@ -86,7 +95,7 @@ record Input(ParsedFlags flags) {
         return typed.strip().toLowerCase(Locale.ROOT).replaceFirst("^(0x)?0*(?=.)", "");
     }
 
-    /** The address after the flags have changed this one. */
+    /** Returns an address with the changes that the flags make to its port and its names. */
     Address address(Address before) throws CommandFailure {
         return new Address(
                 flags.isGiven("port") ? flags.count("port", 0, PORT_MAX) : before.port(),
@@ -116,7 +125,10 @@ record Input(ParsedFlags flags) {
         return decisions;
     }
 
-    /** Like {@link #address}. A keyspace admits all clients by having no client names. */
+    /**
+     * Like {@link #address}, but also applies {@code --admit} to a keyspace. A keyspace admits all
+     * clients if it has no client names, so {@code --admit all} removes them.
+     */
     Address ofKeyspace(Address before) throws CommandFailure {
         if (flags.isGiven("older-members")) {
             throw invalid("older-members", "it concerns the whole cluster, so update main");
@@ -134,6 +146,7 @@ record Input(ParsedFlags flags) {
         return new Address(after.port(), after.serverNames(), List.of());
     }
 
+    /** Applies the three flags that replace, add and remove the names of one kind. */
     private List<String> edited(String flag, List<String> before) throws CommandFailure {
         Set<String> names = new LinkedHashSet<>(flags.isGiven(flag) ? names(flag) : before);
         names.addAll(names("add-" + flag));

@@ -16,7 +16,8 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * One run of {@code plinth ctl keyspace}.
+ * One run of {@code plinth ctl keyspace}: its flags and its surroundings. {@link #run} passes it on
+ * to the class of the subcommand.
  *
  * @param directory base of relative paths
  * @param name the keyspace that the command is about; empty if there is none
@@ -73,12 +74,14 @@ public record Invocation(
         }
     }
 
-    /** A member's message may have several lines. */
+    /**
+     * Escapes unprintable characters, but keeps the line breaks that a member's message may have.
+     */
     private static String safeLines(String text) {
         return text.lines().map(Layout::safe).collect(Collectors.joining("\n"));
     }
 
-    /** The same run, at its step for one keyspace. */
+    /** Returns a copy for another keyspace, for commands that work through all of them. */
     Invocation about(String keyspace) {
         return new Invocation(flags, console, settings, environment, directory, keyspace);
     }
@@ -87,7 +90,10 @@ public record Invocation(
         console.error("Warning: " + safeLines(text));
     }
 
-    /** Fails unless the user gives the name again. */
+    /**
+     * Asks the user to confirm by typing the keyspace's name, unless {@code --confirm} gives it.
+     * Throws if the name differs.
+     */
     void confirm(String consequence) throws ToolFailure, IOException {
         String answer = flags.text("confirm");
         if (!flags.isGiven("confirm")) {

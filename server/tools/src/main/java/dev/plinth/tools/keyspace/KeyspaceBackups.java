@@ -29,7 +29,10 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Asks the leader of each keyspace about its backup. */
+/**
+ * The keyspaces' part of {@code plinth ctl backup status} and {@code backup now}. It calls the
+ * leader of each keyspace, because that member makes the keyspace's backup.
+ */
 public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
         implements BackupControl.Keyspaces {
     private static final int CALLS_AT_ONCE = 32;
@@ -38,8 +41,8 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
     /**
      * Where a keyspace's backup is made.
      *
-     * @param endpoint that of its leader's member; null if there is none to ask
-     * @param absence why there is none
+     * @param endpoint the endpoint of the member that leads the keyspace; null if none was found
+     * @param absence the problem to report if the endpoint is null
      */
     private record Leader(KeyspaceEntry keyspace, @Nullable String endpoint, String absence) {
         String name() {
@@ -83,8 +86,8 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
                 if (round.stream().anyMatch(step -> step.stage() == Stage.LOST)
                         && !end.isExpired()) {
                     open = leaders(members);
-                    // One that was deleted meanwhile needs no backup, and a new one has no earlier
-                    // writes.
+                    // A keyspace that was deleted meanwhile needs no backup, and a new one has no
+                    // earlier writes.
                     steps.keySet().retainAll(open.stream().map(Leader::name).toList());
                 }
                 open = open.stream().filter(leader -> isOpen(steps.get(leader.name()))).toList();
@@ -121,7 +124,9 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
     }
 
     /**
-     * @param awaited the index that each leader which was asked to hurry has to reach
+     * Asks a leader to back up now, unless it was asked before, and checks how far it is.
+     *
+     * @param awaited for each leader that was asked, the log index that its backup has to reach
      */
     private static Step hurry(
             MemberConnections members, Leader leader, boolean isFull, Map<Leader, Long> awaited) {
@@ -154,6 +159,7 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
         return new Step(new OfKeyspace(leader.name(), status, status.problems()), Stage.WAITING);
     }
 
+    /** Asks a leader for the status of its backup. */
     private static Step look(MemberConnections members, Leader leader) {
         String endpoint = leader.endpoint();
         if (endpoint == null) {
@@ -201,7 +207,10 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
                 BackupReport.class);
     }
 
-    /** A keyspace that is still being created has had no writes. */
+    /**
+     * Finds the leader of each active keyspace. A keyspace that is still being created is left out,
+     * because it has had no writes.
+     */
     private static List<Leader> leaders(MemberConnections members) throws CallFailure {
         MemberConnections.Survey<MemberReport> survey =
                 members.reports(new MemberReport.Request("", MemberReport.Detail.REPLICAS));

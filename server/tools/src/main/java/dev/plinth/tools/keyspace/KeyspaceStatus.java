@@ -14,16 +14,17 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A keyspace on all members.
+ * The health of one keyspace and the state of its replica on each member, as {@code plinth ctl
+ * keyspace status} shows them.
  *
  * @param problems why it is not healthy
  */
 record KeyspaceStatus(
         KeyspaceEntry keyspace, Health health, List<String> problems, List<OnMember> members) {
     enum Health {
-        /** Each member has proved that it serves, and nothing is wrong. */
+        /** Each member has just completed a linearizable read, and nothing is wrong. */
         HEALTHY,
-        /** Some member has proved that it serves. */
+        /** At least one member has just completed a linearizable read, but there are problems. */
         DEGRADED,
         UNAVAILABLE,
         CREATING,
@@ -32,12 +33,16 @@ record KeyspaceStatus(
     }
 
     /**
+     * A member and its replica of the keyspace.
+     *
      * @param replica null if the member has not reported one
      */
     record OnMember(String id, String name, @Nullable ReplicaReport replica) {}
 
     /**
-     * @param reported its replicas, by the members' IDs
+     * Combines the members' reports.
+     *
+     * @param reported the keyspace's replicas, by the members' IDs
      */
     static KeyspaceStatus of(
             KeyspaceEntry keyspace,

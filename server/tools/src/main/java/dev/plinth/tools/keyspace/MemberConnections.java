@@ -22,18 +22,19 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connections of one command. Each leads to one endpoint, so that its calls go to one member.
+ * The connections of one command to the members, for the calls that manage keyspaces. There is a
+ * separate client for each endpoint, so that the command decides which member gets a call.
  */
 final class MemberConnections implements AutoCloseable {
-    /** What a member has responded, and where. */
+    /** A member's response, and the endpoint that it came from. */
     record Response<T>(String endpoint, T document) {}
 
     /**
      * What all members have responded.
      *
      * @param responses by the members' IDs
-     * @param failures why the other members have not, by their IDs
-     * @param refusals the failures of endpoints that have understood the request
+     * @param failures for each member without a response, the reason, by its ID
+     * @param refusals the errors of members that have received the request and refused it
      */
     record Survey<T>(
             List<MemberReport.Member> members,
@@ -53,7 +54,10 @@ final class MemberConnections implements AutoCloseable {
         this.settings = settings;
     }
 
-    /** The TLS server names of the endpoints; an empty one for those without. */
+    /**
+     * The TLS server names with which this command connects. An endpoint without TLS, or with an IP
+     * address, counts as an empty name.
+     */
     List<String> ownServerNames() {
         return settings.endpoints().stream()
                 .map(Endpoint::of)
@@ -66,7 +70,7 @@ final class MemberConnections implements AutoCloseable {
                 .toList();
     }
 
-    /** A call within {@code --command-timeout}. */
+    /** Calls the member at an endpoint, with {@code --command-timeout} as the time limit. */
     <T> T call(
             String endpoint,
             MethodDescriptor<StringValue, StringValue> method,
@@ -95,7 +99,11 @@ final class MemberConnections implements AutoCloseable {
         return client;
     }
 
-    /** The report of the first endpoint that is a voter with a current catalog, or else of any. */
+    /**
+     * Asks the endpoints in order, and returns the report of the first voter whose catalog a quorum
+     * has confirmed. Without one, it returns another report, preferably a confirmed one. Throws if
+     * no endpoint responds.
+     */
     Response<MemberReport> first(MemberReport.Request request) throws CallFailure {
         Response<MemberReport> best = null;
         CallFailure failure = CallFailure.local("--endpoints is empty");
@@ -132,6 +140,7 @@ final class MemberConnections implements AutoCloseable {
                 reports -> best(reports).members());
     }
 
+    /** Returns a report whose catalog a quorum has confirmed, or else the first one. */
     static MemberReport best(List<MemberReport> reports) {
         return reports.stream()
                 .filter(MemberReport::isCurrent)
@@ -140,8 +149,9 @@ final class MemberConnections implements AutoCloseable {
     }
 
     /**
-     * Asks the endpoints, then the other members at their client URLs. This machine may not reach
-     * those. Fails if no endpoint responds.
+     * Makes a call on all members. It asks the given endpoints first, and then the other members at
+     * their client URLs, which this machine may not be able to reach. Throws if no endpoint
+     * responds.
      *
      * @param memberOf the ID of the member that has sent a response
      * @param cluster finds the members, given the responses of the endpoints

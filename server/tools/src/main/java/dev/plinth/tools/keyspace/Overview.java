@@ -26,7 +26,10 @@ import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** {@code keyspace list} and {@code keyspace status}. */
+/**
+ * Runs {@code plinth ctl keyspace list}, which prints the keyspaces with their settings, and {@code
+ * keyspace status}, which asks all members how the keyspaces are doing.
+ */
 record Overview(Invocation run, MemberConnections members, Layout layout) {
     private static final String NONE = "-";
     private static final int NAMES_MAX = 5;
@@ -82,7 +85,10 @@ record Overview(Invocation run, MemberConnections members, Layout layout) {
         }
     }
 
-    /** A script that waits for the state ACTIVE must not take a missing keyspace for one. */
+    /**
+     * Converts a keyspace to JSON. A keyspace that was not restored with the main store gets the
+     * state MISSING, so that a script which waits for ACTIVE does not take it for usable.
+     */
     private static JsonObject json(KeyspaceEntry entry) {
         JsonObject json = JsonParser.parseString(Layout.json(entry)).getAsJsonObject();
         json.remove("isMissing");

@@ -15,7 +15,10 @@ import java.io.OutputStream;
 import java.nio.channels.Channels;
 import java.util.Comparator;
 
-/** {@code keyspace snapshot}. */
+/**
+ * Runs {@code plinth ctl keyspace snapshot}, which downloads a snapshot of one keyspace from a
+ * member that is up to date.
+ */
 record SnapshotSaver(Invocation run, MemberConnections members, Layout layout) {
     private record Saved(String keyspace, String file, long bytes) {}
 
@@ -45,7 +48,11 @@ record SnapshotSaver(Invocation run, MemberConnections members, Layout layout) {
         }
     }
 
-    /** An endpoint whose replica has all acknowledged writes, or else the one that has the most. */
+    /**
+     * Chooses the endpoint to download from: one whose replica has just completed a linearizable
+     * read, and so has all acknowledged writes. If there is none, it takes the replica with the
+     * highest revision.
+     */
     private String source(String name) throws CallFailure, RefusedException {
         MemberReport.Request request = new MemberReport.Request(name, MemberReport.Detail.PROOF);
         MemberConnections.Response<MemberReport> first = members.first(request);

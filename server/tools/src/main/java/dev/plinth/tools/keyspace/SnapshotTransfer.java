@@ -19,16 +19,19 @@ import java.nio.file.Path;
 import java.util.Base64;
 
 /**
- * Moves one snapshot to or from a member, in pieces. Closing it ends a transfer that has not ended.
+ * Uploads a snapshot of a keyspace to a member, or downloads one, in pieces. Closing it cancels an
+ * unfinished transfer.
  */
 final class SnapshotTransfer implements AutoCloseable {
-    /** One slow piece must not undo the transfer of gigabytes. */
+    /** Extra time for each piece, so that one slow call does not fail a transfer of gigabytes. */
     private static final long PATIENCE_MILLIS = 45_000;
 
     private final Invocation run;
     private final MemberConnections members;
     private final String endpoint;
     private String id = "";
+
+    /** Whether the member still has an open transfer that {@link #close} must cancel. */
     private boolean isLeftOver;
 
     SnapshotTransfer(Invocation run, MemberConnections members, String endpoint) {
@@ -37,7 +40,9 @@ final class SnapshotTransfer implements AutoCloseable {
         this.endpoint = endpoint;
     }
 
-    /** Returns the ID of the upload. The member has checked its checksum. */
+    /**
+     * Uploads a snapshot file, whose checksum the member verifies. Returns the ID of the upload.
+     */
     String upload(Path file, long bytes) throws CallFailure, IOException {
         try (InputStream in = Files.newInputStream(file);
                 WorkProgress progress = WorkProgress.ofBytes(run.console(), "upload")) {
@@ -52,12 +57,12 @@ final class SnapshotTransfer implements AutoCloseable {
                 progress.update(sent, bytes);
             }
         }
-        // The change that takes it also removes it.
+        // The change that uses the upload also removes it from the member.
         isLeftOver = false;
         return id;
     }
 
-    /** Returns the size, after it has checked the checksum. */
+    /** Downloads a snapshot and verifies its checksum. Returns its size in bytes. */
     long download(OutputStream out) throws CallFailure, IOException {
         try (StreamedSnapshot snapshot = new StreamedSnapshot(out, run.console())) {
             // As for "snapshot save", the default timeout is too short for a large database.
@@ -76,7 +81,10 @@ final class SnapshotTransfer implements AutoCloseable {
         return downloadPieces(out);
     }
 
-    /** Members of release 0.4.0 have only this slower way. */
+    /**
+     * Downloads a snapshot with one call for each piece. Members of release 0.4.0 have only this
+     * slower way.
+     */
     private long downloadPieces(OutputStream out) throws CallFailure, IOException {
         long bytes = begin(Action.DOWNLOAD, 0).totalBytes();
         SnapshotDigest digest = new SnapshotDigest(bytes);

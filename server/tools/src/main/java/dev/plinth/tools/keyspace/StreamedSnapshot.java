@@ -12,7 +12,11 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
-/** Writes the responses of {@link KeyspaceCalls#SNAPSHOT} to a file, and checks the last one. */
+/**
+ * Writes a keyspace's snapshot to a stream while it arrives in the responses of {@link
+ * KeyspaceCalls#SNAPSHOT}. The last response has the CRC-32C of all earlier ones, which this class
+ * verifies.
+ */
 final class StreamedSnapshot
         implements EtcdClient.Reader<SnapshotResponse, IOException>, AutoCloseable {
     private final OutputStream out;
@@ -50,7 +54,10 @@ final class StreamedSnapshot
         progress.update(writtenBytes, totalBytes);
     }
 
-    /** The size of the file. Call this after the stream has ended. */
+    /**
+     * Returns the size of the snapshot, or throws if its CRC was missing or wrong. Call this after
+     * the stream has ended.
+     */
     long checkedBytes() throws IOException {
         if (!isChecked) {
             throw new IOException(

@@ -2,7 +2,7 @@ package dev.plinth.tools.load;
 
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Decides when calls may start. Thread-safe. */
+/** Decides when the calls of a {@link LoadRun} may start. Thread-safe. */
 public final class LoadPace {
     private static final long NO_INTERVAL = 0;
 

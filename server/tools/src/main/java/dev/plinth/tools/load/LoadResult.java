@@ -3,7 +3,7 @@ package dev.plinth.tools.load;
 import java.io.IOException;
 
 /**
- * The calls of a {@link LoadRun}.
+ * The result of a {@link LoadRun}: the latencies and errors of its calls, and its duration.
  *
  * @param elapsedNanos from the start of the run to the end of its last call
  */
@@ -16,7 +16,10 @@ public record LoadResult(Latencies latencies, long elapsedNanos) {
         return latencies.failures() + " calls failed, the first with " + latencies.firstError();
     }
 
-    /** For runs on whose effect a measurement depends. */
+    /**
+     * Throws if any call has failed. This is for runs that a measurement depends on, such as one
+     * that fills the store.
+     */
     public LoadResult requireNoFailure() throws IOException {
         if (latencies.failures() > 0) {
             throw new IOException(failuresText());

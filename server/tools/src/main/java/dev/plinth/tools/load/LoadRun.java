@@ -21,7 +21,7 @@ public final class LoadRun {
     /** A total for runs that end by {@link #endAfter} or {@link #stop}. */
     public static final long ENDLESS = Long.MAX_VALUE;
 
-    /** What a client does that waits for its responses. */
+    /** Makes one call of a client, and blocks until the response has arrived. */
     @FunctionalInterface
     public interface BlockingCall {
         /** Clients and calls are numbered from 0. */
@@ -86,13 +86,19 @@ public final class LoadRun {
         return run;
     }
 
-    /** Starts no calls later than this after the begin, beyond one for each client. */
+    /**
+     * Sets a time limit, counted from the start of the run. No call starts after it, except that
+     * the run makes at least as many calls as it has clients.
+     */
     public LoadRun endAfter(long nanos) {
         limitNanos = nanos;
         return this;
     }
 
-    /** Starts no more calls, beyond one for each client. Any thread may call this. */
+    /**
+     * Ends the run early. No more calls start, except that the run makes at least as many calls as
+     * it has clients. Any thread may call this.
+     */
     public void stop() {
         limitNanos = -1;
     }
@@ -143,12 +149,15 @@ public final class LoadRun {
         }
     }
 
-    /** Waits for the end of the last call, and returns the calls of kind 0. */
+    /**
+     * Waits for the end of the last call. Returns the result for kind 0, which is the only kind
+     * unless a {@link Client} records others.
+     */
     public LoadResult await() throws InterruptedException {
         return await((latch, _, _) -> latch.await());
     }
 
-    /** Likewise, and shows the progress. */
+    /** Like {@link #await()}, and shows the progress meanwhile. */
     public LoadResult await(Progress progress) throws InterruptedException {
         // A client takes one number at its start, and another after each call.
         progress.await(busyClients, () -> Math.max(0, nextNumber.get() - clients), total);
@@ -223,7 +232,10 @@ public final class LoadRun {
             return run.clock.monotonicNanos();
         }
 
-        /** Kinds of calls are recorded separately. */
+        /**
+         * Records a successful call, and goes on with the next one. The subclass numbers its kinds
+         * of calls, such as puts and gets, and each kind gets a result of its own.
+         */
         protected final void succeeded(int kind, long endNanos) {
             latencies(kind).record(beginNanos, endNanos);
             next();

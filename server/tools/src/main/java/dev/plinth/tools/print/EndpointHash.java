@@ -3,7 +3,7 @@ package dev.plinth.tools.print;
 import dev.plinth.api.etcdserverpb.HashKVResponse;
 
 /**
- * The hash of a server's keys.
+ * One server's row in the output of {@code ctl endpoint hashkv}: the hash of its keys.
  *
  * @param endpoint the server, as the user wrote it
  * @param hash its response

@@ -1,11 +1,11 @@
 package dev.plinth.tools.print;
 
 /**
- * The health of a server.
+ * One server's row in the output of {@code ctl endpoint health}.
  *
  * @param endpoint the server, as the user wrote it
- * @param isHealthy whether it committed a proposal and has no alarm
- * @param tookNanos how long the proposal took
+ * @param isHealthy whether it served a linearizable read, and reports no alarm or other problem
+ * @param tookNanos how long the read took
  * @param error reason if it is not healthy, or empty
  */
 public record EndpointHealth(String endpoint, boolean isHealthy, long tookNanos, String error) {}

@@ -3,7 +3,7 @@ package dev.plinth.tools.print;
 import dev.plinth.api.etcdserverpb.StatusResponse;
 
 /**
- * The status of a server.
+ * One server's row in the output of {@code ctl endpoint status}.
  *
  * @param endpoint the server, as the user wrote it
  * @param status its response

@@ -30,7 +30,10 @@ import dev.plinth.cli.GoText;
 import dev.plinth.text.GoDuration;
 import java.util.List;
 
-/** Prints one line {@code "Name" : value} per field. */
+/**
+ * Prints the responses of {@code ctl} for {@code --write-out=fields}: one line {@code "Name" :
+ * value} per field.
+ */
 final class FieldsPrinter extends Printer {
     private final Console console;
     private final boolean isHex;

@@ -11,9 +11,9 @@ import java.util.Base64;
 import java.util.List;
 
 /**
- * Writes messages like Go's {@code encoding/json} does with their structs: fields in the order of
- * declaration, with their names in the .proto files, without zero values, and with all numbers
- * unquoted.
+ * Writes protobuf messages as JSON, like Go's {@code encoding/json} does with their structs: fields
+ * in the order of declaration, with their names in the .proto files, without zero values, and with
+ * all numbers unquoted.
  */
 final class GoJson {
     private GoJson() {}

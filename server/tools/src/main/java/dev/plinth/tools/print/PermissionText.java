@@ -23,7 +23,10 @@ public final class PermissionText {
         return "[" + first + ", " + RawText.decode(end.toByteArray()) + ")";
     }
 
-    /** The same, and the prefix if the range covers exactly one prefix. */
+    /**
+     * Like {@link #range}, and adds the prefix if the range covers exactly the keys with one
+     * prefix.
+     */
     static String rangeOrPrefix(ByteString key, ByteString end) {
         boolean isPrefix = !key.isEmpty() && end.equals(KeyBytes.prefixEnd(key));
         return isPrefix

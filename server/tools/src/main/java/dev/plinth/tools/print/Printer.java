@@ -28,8 +28,9 @@ import dev.plinth.cli.ToolFailure;
 import java.util.List;
 
 /**
- * Prints responses in one output format. Most methods call {@link #message} unless a format
- * overrides them. If a format does not support a response, the command fails with exit code 4.
+ * Prints the responses of {@code plinth ctl} in one format of {@code --write-out}. Most methods
+ * call {@link #message} unless a format overrides them. If a format does not support a response,
+ * the command fails with exit code 4.
  */
 public abstract class Printer {
     private final String format;
@@ -43,6 +44,7 @@ public abstract class Printer {
         return new ToolFailure(ToolFailure.BAD_FEATURE, format + " not supported as output format");
     }
 
+    /** Prints a response of any type. Formats that can do so, such as JSON, override this. */
     void message(Message response) throws ToolFailure {
         throw unsupported();
     }

@@ -7,7 +7,10 @@ import dev.plinth.text.GoDuration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The columns of simple output and tables. */
+/**
+ * The headers and rows with which {@code ctl} lists members and endpoints. The simple format and
+ * the table format share them.
+ */
 final class Rows {
     static final List<String> MEMBER =
             List.of("ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner");

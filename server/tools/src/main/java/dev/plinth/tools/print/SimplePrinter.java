@@ -40,7 +40,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.StringJoiner;
 
-/** Prints responses for people to read. */
+/**
+ * Prints the responses of {@code ctl} for people to read, as etcdctl does by default ({@code
+ * --write-out=simple}).
+ */
 final class SimplePrinter extends Printer {
     private static final byte[] NEWLINE = {'\n'};
 

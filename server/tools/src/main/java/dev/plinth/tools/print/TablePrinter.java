@@ -4,7 +4,10 @@ import dev.plinth.api.etcdserverpb.MemberListResponse;
 import dev.plinth.cli.Console;
 import java.util.List;
 
-/** Prints tables, for the few responses that are lists. */
+/**
+ * Prints the responses of {@code ctl} for {@code --write-out=table}. Only the lists of members and
+ * of endpoints support this format.
+ */
 final class TablePrinter extends Printer {
     private final Console console;
 

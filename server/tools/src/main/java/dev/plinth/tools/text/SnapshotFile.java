@@ -23,6 +23,8 @@ public final class SnapshotFile implements AutoCloseable {
     private final FileChannel channel;
 
     /**
+     * Creates the file {@code NAME.part}, which only its owner may read.
+     *
      * @param directory base of a relative name
      */
     public SnapshotFile(Path directory, String name) throws IOException {
@@ -58,8 +60,9 @@ public final class SnapshotFile implements AutoCloseable {
     }
 
     /**
-     * Finishes a file that lacks something, without replacing an earlier snapshot. Returns its
-     * name.
+     * Finishes a file that lacks some keyspaces, and returns its name. If a file with the wanted
+     * name exists, this one gets the suffix {@code .incomplete}, so that it does not replace a good
+     * snapshot.
      */
     public String finishIncomplete() throws IOException {
         String target = Files.exists(directory.resolve(name)) ? name + ".incomplete" : name;
@@ -83,7 +86,8 @@ public final class SnapshotFile implements AutoCloseable {
             try (FileChannel parent = FileChannel.open(folder, StandardOpenOption.READ)) {
                 parent.force(true);
             } catch (AccessDeniedException _) {
-                // A folder that we may not read. This way needs native calls, which start slowly.
+                // We may not read the folder. LinuxDisk can still sync it, but is only the second
+                // choice, because its native calls start slowly.
                 new LinuxDisk().syncDirectory(folder);
             }
         }

@@ -80,7 +80,10 @@ public final class TimeText {
         }
     }
 
-    /** Null if the text is not a distance. */
+    /**
+     * Parses a time before now, such as {@code 5m ago}, into milliseconds. Returns null if the text
+     * has another form.
+     */
     private static @Nullable Long millisAgo(String text) {
         if (text.equals("now")) {
             return 0L;
@@ -118,7 +121,7 @@ public final class TimeText {
         };
     }
 
-    /** The parts differ in their shape, so their order does not matter. */
+    /** Parses a date and a time. Their parts differ in shape, so they may come in any order. */
     private Instant absolute(Instant now, ZoneId machine) {
         take(REMARK);
         MatchResult date = take(DATE);

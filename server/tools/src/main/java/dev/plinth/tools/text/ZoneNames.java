@@ -10,8 +10,8 @@ import java.util.Map;
 import java.util.TimeZone;
 
 /**
- * What the names of time zones mean. Java's own parser is of no use here: it silently picks one
- * meaning of {@code CST}, and takes {@code CET} in July for summer time.
+ * Resolves the names of time zones for {@link TimeText}. Java's own parser is of no use here: it
+ * silently picks one meaning of {@code CST}, and takes {@code CET} in July for summer time.
  */
 final class ZoneNames {
     /** The abbreviations that have one meaning in the time zone database. */
@@ -75,7 +75,10 @@ final class ZoneNames {
                 "the zone " + upper + " is " + meanings + "; write the offset in its place");
     }
 
-    /** The offset at a time, unless the clocks were changed just then. */
+    /**
+     * Returns a zone's offset at a local time. Throws if a change of the clocks has skipped or
+     * repeated that time.
+     */
     static ZoneOffset onlyOffset(ZoneId zone, LocalDateTime time) {
         List<ZoneOffset> offsets = zone.getRules().getValidOffsets(time);
         if (offsets.isEmpty()) {

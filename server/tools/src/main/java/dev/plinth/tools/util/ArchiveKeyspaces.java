@@ -12,12 +12,15 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipException;
 
 /**
- * The keyspaces in the file of {@code snapshot save --all-stores}.
+ * Finds the snapshot of each keyspace in the file of {@code snapshot save --all-stores}, for a
+ * restore of the whole cluster.
  *
  * @param fromFlags the file, as the operator has named it
  */
 record ArchiveKeyspaces(SnapshotArchive archive, String fromFlags) implements KeyspaceSource {
-    /** The same on each member that restores the same snapshot. */
+    /**
+     * Describes a snapshot by its name and CRC, which are the same on all members that restore it.
+     */
     static State stateOf(ZipEntry entry) {
         return State.of(entry.getName() + " with CRC " + Long.toHexString(entry.getCrc()));
     }

@@ -17,7 +17,10 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 
-/** {@code backup}: reads what {@code plinth server --backup-url} has written. */
+/**
+ * Declares {@code plinth util backup}, which reads the continuous backup that {@code plinth server
+ * --backup-url} has written. This class also runs {@code backup get}.
+ */
 record BackupCommands(UtilContext context, Map<String, String> environment) {
     Command command() {
         return new Command(
@@ -48,6 +51,10 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
         void run(BackupSource source, ParsedFlags flags) throws IOException, ToolFailure;
     }
 
+    /**
+     * Gives a subcommand the flags that locate the backup, and an action that runs while the backup
+     * is open.
+     */
     private Command reading(Command command, List<Flag> more, Action action) {
         return command.flags(BackupSource.FLAGS.toArray(Flag[]::new))
                 .flags(more.toArray(Flag[]::new))

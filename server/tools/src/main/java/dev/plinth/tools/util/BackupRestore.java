@@ -26,7 +26,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** {@code backup restore}: makes a data directory or a snapshot file from a backup. */
+/** {@code plinth util backup restore}: makes a data directory or a snapshot file from a backup. */
 record BackupRestore(UtilContext context) {
     static Command command() {
         return new Command("restore", "Makes a data directory or a snapshot file from the backup")
@@ -93,9 +93,10 @@ record BackupRestore(UtilContext context) {
     }
 
     /**
-     * Members that were restored first may already run, and add to the backup. The newest state is
-     * then not the one that they have begun with. It shows this member as one that has never
-     * started.
+     * Throws if the newest state comes from a restored cluster that this member was meant to found.
+     * The members that were restored first may already run and add to the backup, but all members
+     * must begin with the same state. The sign is that the newest state lists this member as one
+     * that has never started.
      */
     private void requireNotLate(BackupSource source, RestoredCluster cluster, Path database)
             throws IOException, ToolFailure {
@@ -120,6 +121,7 @@ record BackupRestore(UtilContext context) {
         }
     }
 
+    /** Replays the backup into a new database file, and returns the state that it has reached. */
     Moment build(BackupSource source, Path database) throws IOException, ToolFailure {
         try (DatabaseBuilder builder = new DatabaseBuilder(context.disk(), database)) {
             Moment reached = source.replay(builder);
@@ -128,7 +130,7 @@ record BackupRestore(UtilContext context) {
         }
     }
 
-    /** Turns a database file into a snapshot file. */
+    /** Turns a database file into a snapshot file, by appending its checksum. */
     void seal(Path database) throws IOException {
         long bytes;
         try (Database built =

@@ -32,7 +32,10 @@ import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** The backup that a command's flags name, opened for reading. It also shows the progress. */
+/**
+ * The continuous backup that a command's flags name, opened for reading. It chooses the history and
+ * the moment that the flags ask for, replays the backup up to there, and shows the progress.
+ */
 final class BackupSource implements BackupReplay.Observer {
     /** The flags that say where the backup is. */
     static final List<Flag> FLAGS =
@@ -66,6 +69,11 @@ final class BackupSource implements BackupReplay.Observer {
     private final ProgressLines lines;
     private @Nullable HistoryChoice choice;
     private @Nullable RestoreGoal goal;
+
+    /**
+     * Whether a time after the end of the backup is accepted. That is so for a keyspace, whose
+     * backup ends with its last change if it is idle.
+     */
     private boolean mayBeIdle;
 
     private BackupSource(
@@ -91,7 +99,9 @@ final class BackupSource implements BackupReplay.Observer {
         use(context, environment, flags, flags.text("from"), work);
     }
 
-    /** The same for a URL that is derived from {@code --from}. */
+    /**
+     * Opens the backup at a URL that is derived from {@code --from}, for the duration of some work.
+     */
     static void use(
             UtilContext context,
             Map<String, String> environment,
@@ -125,7 +135,10 @@ final class BackupSource implements BackupReplay.Observer {
         }
     }
 
-    /** The message may contain the words of a server. */
+    /**
+     * Converts an error, and replaces control characters, because the message may come from an S3
+     * server. {@code blamed} names the flag at fault, or is empty.
+     */
     private static ToolFailure failure(String blamed, Exception error) {
         return ToolFailure.error(
                 blamed + Failures.text(error).replaceAll("[\\p{Cc}&&[^\\n]]", "?"));
@@ -135,7 +148,7 @@ final class BackupSource implements BackupReplay.Observer {
         return archive;
     }
 
-    /** What the target has. */
+    /** The histories in the backup. The first call lists them. */
     HistoryChoice choice() throws IOException {
         if (choice == null) {
             choice = new HistoryChoice(archive);
@@ -143,7 +156,10 @@ final class BackupSource implements BackupReplay.Observer {
         return choice;
     }
 
-    /** Refuses a time after the end of a keyspace's backup, which may have missed changes. */
+    /**
+     * Makes {@link #replay} refuse a time after the end of a keyspace's backup, because that backup
+     * may have missed changes.
+     */
     void distrustEnd() {
         mayBeIdle = false;
     }
@@ -173,7 +189,11 @@ final class BackupSource implements BackupReplay.Observer {
         return goal().equals(RestoreGoal.NEWEST) && flags.text("history").isEmpty();
     }
 
-    /** The keyspaces that belong to a state of the main store. A revision stands for its time. */
+    /**
+     * Returns the source of the keyspaces for a restored state of the main store. Each store has
+     * its own revisions, so with {@code --to-revision} the keyspaces are restored to the time of
+     * that revision.
+     */
     KeyspaceSource keyspaces(Disk disk, Moment reached) throws IOException, ToolFailure {
         RestoreGoal wanted =
                 goal().revision() == RestoreGoal.ANY
@@ -194,12 +214,17 @@ final class BackupSource implements BackupReplay.Observer {
                         + " [--to-revision REVISION] [--history HISTORY]");
     }
 
-    /** {@code --from} for messages. The rest of an S3 URL may have secrets. */
+    /**
+     * Returns {@code --from} for messages, without the URL's parameters, which may contain secrets.
+     */
     String shownUrl() {
         return flags.text("from").replaceFirst("(?s)\\?.*", "?...");
     }
 
-    /** A time such as "5m ago" must not move between two stores. */
+    /**
+     * Returns the moment that the flags choose. It is computed only once, so that "5m ago" means
+     * the same for all stores.
+     */
     private RestoreGoal goal() throws ToolFailure {
         if (goal == null) {
             goal = readGoal();

@@ -19,7 +19,10 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 
-/** {@code backup list} and {@code backup verify}. */
+/**
+ * Runs {@code plinth util backup list}, which shows the periods that a continuous backup can
+ * restore, and {@code backup verify}, which also reads and checks every object.
+ */
 record BackupSurvey(Console console) {
     static final String FOR_ONE = "For one of them, add /keyspaces/NAME to the path of --from.";
 
@@ -114,6 +117,10 @@ record BackupSurvey(Console console) {
         }
     }
 
+    /**
+     * Prints the histories of the backup and their problems. With {@code reads}, it reads and
+     * checks all their objects first.
+     */
     private List<Found> show(BackupSource source, ParsedFlags flags, boolean reads)
             throws IOException, ToolFailure {
         boolean isJson = isJson(flags);

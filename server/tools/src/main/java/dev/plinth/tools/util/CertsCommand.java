@@ -21,11 +21,17 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** {@code certs}: says what is wrong with a member's TLS files before a restart does. */
+/**
+ * {@code plinth util certs}: checks a member's TLS files, so that the operator learns of a problem
+ * before the member is restarted.
+ */
 record CertsCommand(UtilContext context, Map<String, String> environment) {
     private static final String NAME = "certs";
 
-    /** Makes arguments of the server's flags after {@code certs}, which this tool does not know. */
+    /**
+     * Inserts {@code --} after the word {@code certs}. The flags that follow are the server's,
+     * which this tool's parser would reject.
+     */
     static List<String> withFlagsAsArguments(List<String> words) {
         if (words.size() < 2
                 || !words.getFirst().equals(NAME)

@@ -17,9 +17,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Checks the copy of a member's database against the checksums that lie beside the original. The
- * original may be packed, or locked by its member, so we read the copy. A database only accepts its
- * own checksums, so we can try all in the folder, and also find those of a renamed file.
+ * Checks the pages of a copied database against the page checksums that a member keeps in files
+ * beside the original.
+ *
+ * <p>This reads the copy, because the original may be compressed, or locked by its member. It tries
+ * every checksum file in the original's folder, so that it also works for a renamed database. That
+ * is safe, because a database accepts only its own checksums.
  */
 final class CopiedChecksums {
     private static final Pattern NAME = Pattern.compile(".*(\\.sums\\.[01])(\\..*)?");
@@ -62,13 +65,16 @@ final class CopiedChecksums {
         return files;
     }
 
-    /** The file, and its target if it is a link. A real path needs access to all folders above. */
+    /**
+     * Returns the file's path, and its target if it is a link. Other paths are not resolved,
+     * because that needs access to all folders above them.
+     */
     private static List<Path> places(Path file) throws IOException {
         Path whole = file.toAbsolutePath();
         return Files.isSymbolicLink(file) ? List.of(whole, file.toRealPath()) : List.of(whole);
     }
 
-    /** Returns whether the checksums belong to the database. */
+    /** Returns whether the checksums belong to the database. Throws if they show a damaged page. */
     private static boolean check(Disk disk, Path original, Path copy, Path sums)
             throws ToolFailure {
         try (Database database = Database.open(disk, copy, Options.etcd().withReadOnly(true))) {

@@ -146,8 +146,9 @@ record DatabaseCommands(UtilContext context) {
     }
 
     /**
-     * Java itself ignores TMPDIR, which is how users make room for a large copy. In a container
-     * with a read-only root, the file's own volume is the only place for it.
+     * Chooses the folder for the temporary copy. It prefers TMPDIR, which users set to make room
+     * but Java itself ignores. If Java's own folder is read-only, as in some containers, it takes
+     * the folder of the file.
      */
     private static Path temporaryFolder(Path file) {
         String chosen = System.getenv().getOrDefault("TMPDIR", "");

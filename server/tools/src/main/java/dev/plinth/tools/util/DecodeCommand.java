@@ -11,7 +11,7 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.Base64;
 
-/** {@code decode}: prints values that Kubernetes stores as JSON. */
+/** {@code plinth util decode}: converts values that Kubernetes has stored to JSON. */
 record DecodeCommand(UtilContext context) {
     Command command() {
         return new Command("decode", "Prints a value that Kubernetes has stored in readable form")

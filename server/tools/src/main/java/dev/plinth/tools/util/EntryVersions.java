@@ -19,8 +19,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Finds the oldest release that knows all requests in a log. In the protocol, each message, field
- * and value is marked with the release that introduced it.
+ * Finds the oldest etcd release that knows all requests in a write-ahead log, for {@code plinth
+ * util migrate}. In the protocol, each message, field and value is marked with the release that
+ * introduced it.
  */
 final class EntryVersions {
     /** The release of everything that has no mark. */

@@ -40,14 +40,19 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes a restored member's replicas of all keyspaces. Each begins as a group of all members.
+ * Creates a member's replicas of all keyspaces during a restore of the whole cluster. The raft
+ * group of each keyspace begins with all members.
  *
- * <p>The members are restored one by one, and cannot compare their results. So each group's cluster
- * ID follows from its state, and that of the main store from all of them. Members that were
- * restored differently then refuse each other, instead of serving different keys.
+ * <p>The members are restored one by one, and cannot compare their results. So each keyspace's new
+ * cluster ID is computed from its restored state, and the main store's ID from the IDs of all
+ * keyspaces. Members that were restored differently then refuse each other, instead of serving
+ * different keys.
  */
 final class KeyspaceRestore {
-    /** To restore a small keyspace is mostly to wait for the target and for syncs. */
+    /**
+     * How many keyspaces are restored at once. A small one mostly waits for the backup's target and
+     * for syncs.
+     */
     private static final int THREADS = 4;
 
     private static final long NO_ID = 0;
@@ -65,15 +70,22 @@ final class KeyspaceRestore {
     }
 
     /**
+     * The result of restoring all keyspaces.
+     *
      * @param successors the new cluster IDs of the restored keyspaces, by their old ones
-     * @param clusterId that of the main store
-     * @param missing the names of those that could not be restored
+     * @param clusterId the new cluster ID of the main store
+     * @param missing the names of the keyspaces that could not be restored
      * @param worst the state of the store that is furthest behind its clients
      */
     record Result(
             SortedMap<Long, Long> successors, long clusterId, List<String> missing, State worst) {}
 
-    /** A keyspace is either restored with this ID, or lacking for this reason. */
+    /**
+     * The result for one keyspace.
+     *
+     * @param clusterId its new ID, if it was restored
+     * @param lack why it could not be restored; null if it was
+     */
     private record Outcome(Keyspace keyspace, long clusterId, State state, @Nullable String lack) {}
 
     private final UtilContext context;
@@ -86,6 +98,8 @@ final class KeyspaceRestore {
     private final Map<String, List<StoppedReplicas.Found>> earlier = new HashMap<>();
 
     /**
+     * Prepares the restore.
+     *
      * @param scratch a folder in the data directory, which an interrupted restore leaves in place
      */
     KeyspaceRestore(
@@ -102,6 +116,8 @@ final class KeyspaceRestore {
     }
 
     /**
+     * Restores the keyspaces, and prints a line for each.
+     *
      * @param skipped the names of the keyspaces to leave out
      * @throws ToolFailure if the source or the disk fails, which may not happen to other members
      */
@@ -233,7 +249,8 @@ final class KeyspaceRestore {
             deleteEarlier(keyspace, successor(keyspace, noted));
             return new Outcome(keyspace, successor(keyspace, noted), noted, null);
         }
-        // First, because the disk may not have room for both.
+        // Delete the replicas of earlier attempts first, because the disk may not have room for
+        // them and the new one.
         deleteEarlier(keyspace, NO_ID);
         Files.deleteIfExists(database);
         State state = part.writeTo(database);
@@ -254,7 +271,10 @@ final class KeyspaceRestore {
         return new Outcome(keyspace, clusterId, state, null);
     }
 
-    /** The state that an interrupted restore has got from the same part; null if there is none. */
+    /**
+     * Reads the note in which an interrupted restore has recorded the state of a keyspace. Returns
+     * null if there is no complete note, or if it is for other content than {@code key} identifies.
+     */
     private static @Nullable State noted(Path note, String key) throws IOException {
         List<String> lines =
                 Files.exists(note)
@@ -270,6 +290,10 @@ final class KeyspaceRestore {
         return new State(lines.get(1), Long.parseLong(revisions[0]), Long.parseLong(revisions[1]));
     }
 
+    /**
+     * Computes a keyspace's new cluster ID, which is the same on all members that restore the same
+     * state.
+     */
     private long successor(Keyspace keyspace, State state) {
         return Lineage.next(
                 keyspace.clusterId(),

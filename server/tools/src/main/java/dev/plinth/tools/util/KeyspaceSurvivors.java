@@ -26,12 +26,17 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicas of keyspaces in the directories that are left of a cluster. Each keyspace has its
- * own log, so its newest replica may be on another member than the newest main store.
+ * Compares the replicas of keyspaces in the data directories that are left of a cluster, for {@code
+ * plinth util recover}. Each keyspace has its own log, so its newest replica may be on another
+ * member than the newest main store.
  */
 final class KeyspaceSurvivors {
     /**
-     * A replica whose files are intact, in the data directory {@code member}, and its log's folder.
+     * A replica whose files are intact.
+     *
+     * @param member the data directory of the member that has it
+     * @param log the folder of its write-ahead log
+     * @param survivor where its log ends, and the members of its raft group
      */
     record Copy(String member, Path log, Survivor survivor) {}
 
@@ -71,6 +76,7 @@ final class KeyspaceSurvivors {
                     .toList();
         }
 
+        /** The number of voters whose whole log is among the copies. */
         private long present() {
             return copies.stream()
                     .map(Copy::survivor)
@@ -124,12 +130,15 @@ final class KeyspaceSurvivors {
                 context.log());
     }
 
-    /** By name. */
+    /** Returns the keyspaces, sorted by name. */
     List<Group> groups() {
         return groups.values().stream().sorted(Comparator.comparing(Group::name)).toList();
     }
 
-    /** Gives the member that goes on alone the newest replica of each keyspace. */
+    /**
+     * Copies the newest replica of each keyspace into the directory of the member that will be
+     * started with {@code --force-new-cluster}.
+     */
     void collectInto(Survivor main) throws IOException, ToolFailure {
         StoppedReplicas replicas = replicas(main.dataDir(), main.walDir());
         ClusterMember self =
@@ -158,7 +167,8 @@ final class KeyspaceSurvivors {
             alone.put(id, new ClusterMember(id, self.name(), self.peerUrls(), List.of(), false));
             CompatVersion version = versionOf(database);
             replicas.setAside(group.clusterId());
-            // The log goes on, so that another comparison finds this replica to be the newest.
+            // The new log continues the old one's indexes, so that another comparison finds this
+            // replica to be the newest.
             replicas.create(
                     group.name(),
                     new WalMetadata(id, group.clusterId()),
@@ -176,7 +186,11 @@ final class KeyspaceSurvivors {
         }
     }
 
-    /** A member does not run a replica whose ID is older than one that it has had. */
+    /**
+     * Returns the newest replica ID that a member is known to have had in a keyspace. The new
+     * replica needs a later one, because a member does not run a replica whose ID is older than one
+     * that it has had.
+     */
     private static long latestId(Group group, long memberId, StoppedReplicas replicas)
             throws IOException {
         List<Long> ids = new ArrayList<>(List.of(memberId));
@@ -194,7 +208,8 @@ final class KeyspaceSurvivors {
     }
 
     /**
-     * Without a version of its own, the group begins with the oldest, and follows the main store.
+     * Returns the cluster version in a replica's database. If it has none, the keyspace begins with
+     * the oldest version, and then follows the main store's.
      */
     private CompatVersion versionOf(Path database) {
         try (Database opened = Database.open(context.disk(), database, StoppedReplicas.DATABASE);

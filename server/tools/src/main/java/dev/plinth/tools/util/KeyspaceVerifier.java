@@ -27,8 +27,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keyspaces' part of {@code backup verify}. The main store's backup says which keyspaces there
- * are, because the folder of one may be gone.
+ * Checks the backups of all keyspaces for {@code plinth util backup verify}. It takes the list of
+ * keyspaces from the main store's backup, so that it also notices a keyspace whose folder is gone.
  */
 record KeyspaceVerifier(BackupSource source, Console console) {
     /** Reads all objects of each keyspace, and returns the names of those that have a fault. */
@@ -62,7 +62,10 @@ record KeyspaceVerifier(BackupSource source, Console console) {
         return faulty;
     }
 
-    /** Their cluster IDs by their names. An ID is empty if the main store's backup cannot tell. */
+    /**
+     * Returns the keyspaces that must have a backup: their cluster IDs, by name. If the main
+     * store's backup cannot be read, it returns the folders' names with empty IDs.
+     */
     private Map<String, String> wanted(List<String> folders) {
         Map<String, String> wanted = new TreeMap<>();
         try {
@@ -112,7 +115,10 @@ record KeyspaceVerifier(BackupSource source, Console console) {
         return problems;
     }
 
-    /** Keeps the catalog's rows of a replay. The survey of the main store has shown its faults. */
+    /**
+     * Collects the rows of the catalog from a replay of the main store. It ignores warnings,
+     * because {@link BackupSurvey} has already printed them.
+     */
     private static final class CatalogCollector
             implements BackupReplay.Receiver, BackupReplay.Observer {
         private final Map<String, ByteString> found = new TreeMap<>();

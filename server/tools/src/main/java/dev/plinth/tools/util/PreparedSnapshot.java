@@ -21,9 +21,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The snapshot file that a keyspace is made from: the file, the data directory or the moment of the
- * backup that {@code --from} names. Unless it can be used as it is, it is built in a temporary
- * folder.
+ * Prepares the snapshot file that {@code ctl keyspace create} and {@code restore} upload. Their
+ * flag {@code --from} names a snapshot file, a stopped member's data directory, or a continuous
+ * backup. Unless that is a snapshot that can be used as it is, this class builds one in a temporary
+ * folder, which {@link #close} removes.
  */
 public final class PreparedSnapshot implements AutoCloseable {
     private static final Pattern URL = Pattern.compile("(?is)([a-z][a-z0-9]*://[^?]*?)/*(\\?.*)?");
@@ -75,7 +76,10 @@ public final class PreparedSnapshot implements AutoCloseable {
                 && Stream.of("to-time", "to-revision", "history").noneMatch(flags::isGiven);
     }
 
-    /** The keyspace's backup fails, so a time after its end does not mean that it was idle. */
+    /**
+     * Makes {@link #build} refuse a time after the end of the backup. Call this if the keyspace's
+     * backup is failing: its end then does not mean that the keyspace was idle.
+     */
     public void distrustEndOfBackup() {
         trustsEnd = false;
     }
@@ -99,20 +103,23 @@ public final class PreparedSnapshot implements AutoCloseable {
     }
 
     /**
-     * Returns the file. With a bump, it gets a revision that is so far beyond all that clients have
-     * seen, and that counts as compacted. Their watches then fail, and they read everything again.
+     * Returns the snapshot file, after building it if necessary. A {@code bump} above 0 raises its
+     * revision that far beyond all revisions that clients have seen, and marks it as compacted. The
+     * clients' watches then fail, and they read everything again.
      *
-     * @param liveRevision that of the keyspace that it replaces
+     * @param liveRevision the revision of the keyspace that the snapshot replaces; 0 if there is
+     *     none
      */
     public Path build(String keyspace, long liveRevision, long bump) throws ToolFailure {
         return build(keyspace, "", liveRevision, bump);
     }
 
     /**
-     * The same for a keyspace that exists. From the backup under its name, it takes no history of
-     * an earlier keyspace of that name, unless {@code --history} says so.
+     * Like {@link #build(String, long, long)}, for a keyspace that exists. The backup may also have
+     * histories of an earlier keyspace with the same name. These are ignored unless {@code
+     * --history} chooses one.
      *
-     * @param id its cluster ID
+     * @param id the keyspace's cluster ID
      */
     public Path build(String keyspace, String id, long liveRevision, long bump) throws ToolFailure {
         boolean isBackup = URL.matcher(from).matches();
@@ -186,7 +193,9 @@ public final class PreparedSnapshot implements AutoCloseable {
     }
 
     /**
-     * Returns whether it has copied a database file together with its log. Warns if one is missed.
+     * If the file is the database in a data directory, copies it and applies that directory's log.
+     * Returns whether that has worked. If not, it warns that the last writes may be missing, unless
+     * the file is an ordinary snapshot.
      */
     private boolean tryLogBeside(Path file, Path database) throws IOException, ToolFailure {
         Path directory = StoppedStore.directoryOf(file);

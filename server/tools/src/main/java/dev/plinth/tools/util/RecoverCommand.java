@@ -19,8 +19,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code recover}: advises a person whose cluster has lost its quorum. It changes no file unless a
- * flag asks for that.
+ * {@code plinth util recover}: compares the data directories that are left of a cluster without a
+ * quorum, and prints the steps that bring the cluster back. It changes no file unless a flag asks
+ * for that.
  */
 record RecoverCommand(UtilContext context) {
     Command command() {
@@ -111,8 +112,11 @@ record RecoverCommand(UtilContext context) {
     }
 
     /**
-     * A mistake of the user ends the command, so that it gives no advice without a directory that
-     * is intact.
+     * Reads one data directory.
+     *
+     * @throws IOException if its files are damaged. The command then goes on without it
+     * @throws ToolFailure for a mistake of the user, such as a wrong path. That ends the command,
+     *     because its advice could be wrong without this directory
      */
     private Survivor read(String dir, @Nullable String walDir, ParsedFlags flags)
             throws IOException, ToolFailure {

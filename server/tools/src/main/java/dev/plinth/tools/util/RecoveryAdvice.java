@@ -16,7 +16,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Says which of a cluster's surviving directories is the newest, what may be lost, and what to do.
+ * Writes the advice of {@code plinth util recover}: which of a cluster's surviving data directories
+ * is the newest, what may be lost, and what to do.
  *
  * <p>An acknowledged write is in the logs of a majority of the voters. So unless the missing voters
  * are a majority themselves, a survivor has it. And as in an election, the log with the highest
@@ -68,7 +69,8 @@ final class RecoveryAdvice {
     /**
      * The advice for at least one directory, all of the same cluster.
      *
-     * @param words those that name the directories on the command line
+     * @param words the arguments that name the directories, for repeating them in a suggested
+     *     command
      */
     static String of(
             List<Survivor> survivors, List<KeyspaceSurvivors.Group> keyspaces, List<String> words) {
@@ -84,7 +86,10 @@ final class RecoveryAdvice {
         return advice.text.toString();
     }
 
-    /** The advice for folders of one keyspace, on which no member can be started. */
+    /**
+     * The advice for folders that are replicas of one keyspace. A member cannot be started on such
+     * a folder.
+     */
     static String ofReplicas(List<Survivor> replicas) {
         RecoveryAdvice advice = new RecoveryAdvice(replicas);
         advice.compare();
@@ -98,7 +103,10 @@ final class RecoveryAdvice {
         return advice.text.toString();
     }
 
-    /** The directory that goes on alone; null if they have a quorum. */
+    /**
+     * Returns the directory to start with {@code --force-new-cluster}; null if the directories have
+     * a quorum.
+     */
     static @Nullable Survivor toForce(List<Survivor> survivors) {
         RecoveryAdvice advice = new RecoveryAdvice(survivors);
         return advice.hasQuorum() ? null : advice.newest;
@@ -157,6 +165,7 @@ final class RecoveryAdvice {
         return survivor.hasLostLog() ? role + ", log cut short" : role;
     }
 
+    /** Adds the steps for directories that have a quorum, whose members can simply be started. */
     private void restart(List<KeyspaceSurvivors.Group> keyspaces) {
         line("That is a quorum, so nothing is lost and nothing has to be forced.");
         keyspaces(keyspaces, each -> each.copies().isEmpty(), NO_REPLICA);
@@ -180,6 +189,7 @@ final class RecoveryAdvice {
         }
     }
 
+    /** Adds which writes to the main store may be lost. */
     private void loss() {
         if (missing.size() < majority()) {
             line(
@@ -201,7 +211,10 @@ final class RecoveryAdvice {
         line("");
     }
 
-    /** Returns whether another directory has a newer replica of a keyspace. */
+    /**
+     * Adds which writes to keyspaces may be lost. Returns whether any keyspace has its newest
+     * replica in another directory than the main store.
+     */
     private boolean lossInKeyspaces(List<KeyspaceSurvivors.Group> keyspaces) {
         if (keyspaces.isEmpty()) {
             return false;
@@ -248,6 +261,8 @@ final class RecoveryAdvice {
     }
 
     /**
+     * Adds the steps that start a new cluster from the newest directory.
+     *
      * @param collected the words that name the directories; empty if no keyspace has to move
      */
     private void force(List<String> collected) {
@@ -322,7 +337,10 @@ final class RecoveryAdvice {
         return survivors.stream().anyMatch(each -> each.walDir() != null);
     }
 
-    /** The directories do not show these settings, and each of them can make a step fail. */
+    /**
+     * Explains the placeholder FLAGS, if a step has it. The directories do not show a member's
+     * flags, and several flags can make a step fail.
+     */
     private void explainPlaceholders() {
         if (text.indexOf("FLAGS") < 0) {
             return;

@@ -6,7 +6,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.StringJoiner;
 
-/** A result that consists of a few named values and can be printed in every output format. */
+/**
+ * The result of a {@code plinth util} command, such as {@code snapshot status}: a few named values
+ * that can be printed in each output format.
+ */
 final class Report {
     /**
      * One value.

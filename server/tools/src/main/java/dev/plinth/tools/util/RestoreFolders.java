@@ -27,12 +27,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The folders that a restore writes to. A mark in the data directory keeps a member from starting
- * until the restore has ended, and lets the next attempt take over after an interruption.
+ * Creates the folders that a restore writes to, and removes them if the restore fails. A marker
+ * file in the data directory keeps a member from starting until the restore has ended. It also lets
+ * the next attempt continue after an interruption.
  *
- * <p>Closing removes everything that it has made, unless it was {@linkplain #keep kept}. But the
- * keyspaces that are complete stay with the mark, so that the next attempt need not read them
- * again.
+ * <p>Unless {@link #keep} was called, closing removes everything that the restore has made. Only
+ * the keyspaces that are complete stay, together with the marker, so that the next attempt need not
+ * read them again.
  */
 final class RestoreFolders implements AutoCloseable {
     /** Every ext4 volume has this folder. */
@@ -42,10 +43,13 @@ final class RestoreFolders implements AutoCloseable {
     private final DataDir dir;
     private final boolean isResumed;
 
-    /** Innermost first. Other restores may use the outer ones too. */
+    /**
+     * The folders that this restore has created, the innermost first. Other restores may use the
+     * outer ones too.
+     */
     private final List<Path> made = new ArrayList<>();
 
-    /** Contains the path of the log, and is locked while a restore runs. */
+    /** The marker file. It contains the path of the log, and is locked while a restore runs. */
     private @Nullable FileChannel mark;
 
     private boolean isOwner;
@@ -93,7 +97,10 @@ final class RestoreFolders implements AutoCloseable {
         }
     }
 
-    /** This fails if another restore was faster, whose files must stay. */
+    /**
+     * Creates or opens the marker file, and locks it. Throws if another restore was faster, whose
+     * files must then stay.
+     */
     private void takeMark() throws IOException, ToolFailure {
         Set<StandardOpenOption> options =
                 EnumSet.of(StandardOpenOption.READ, StandardOpenOption.WRITE);
@@ -233,7 +240,7 @@ final class RestoreFolders implements AutoCloseable {
         Files.deleteIfExists(path);
     }
 
-    /** Null if it is not a folder that we can read. */
+    /** Returns the names in a folder; null if it is not a folder that we can read. */
     private static @Nullable List<String> names(Path folder) {
         try (Stream<Path> content = Files.list(folder)) {
             return content.map(path -> String.valueOf(path.getFileName())).toList();

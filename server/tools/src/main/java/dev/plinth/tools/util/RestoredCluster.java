@@ -17,7 +17,10 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** The cluster that a restored member will belong to. */
+/**
+ * The cluster that a restored member will belong to. As in etcd, its members and all IDs follow
+ * from {@code --initial-cluster} and its token, so all members compute the same ones.
+ */
 record RestoredCluster(ClusterView members, long memberId, long clusterId) {
     /**
      * Reads the cluster from the flags.
@@ -37,6 +40,10 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
         }
     }
 
+    /**
+     * Throws unless {@code --initial-cluster} lists this member with its advertised URLs, and has
+     * no URL twice. The messages are etcd's.
+     */
     private static void requireOwn(
             String name, Map<String, List<String>> initial, List<String> advertised)
             throws ToolFailure {

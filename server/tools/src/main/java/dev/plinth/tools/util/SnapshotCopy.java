@@ -102,7 +102,8 @@ final class SnapshotCopy {
     }
 
     /**
-     * The program that made a file with these first bytes; empty for a database, which has zeros.
+     * Returns the compression format that these first bytes show; empty for a database, which
+     * begins with zeros.
      */
     private static String packer(String magic) {
         return magic.startsWith("1f8b")
@@ -134,7 +135,10 @@ final class SnapshotCopy {
         }
     }
 
-    /** The same for one of the snapshots of {@code snapshot save --all-stores}. */
+    /**
+     * Copies the database out of one of the snapshots in the file of {@code snapshot save
+     * --all-stores}.
+     */
     static void copy(
             SnapshotArchive archive,
             ZipEntry entry,

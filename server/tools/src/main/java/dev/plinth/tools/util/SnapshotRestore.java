@@ -40,8 +40,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * {@code snapshot restore}: creates the data directory of a member of a new cluster from a
- * snapshot. It keeps the keys, leases, users, roles and alarms, and drops the old membership. If
- * the origin has the keyspaces, it restores them too.
+ * snapshot. It keeps the keys, leases, users, roles and alarms, and drops the old membership. It
+ * also restores the keyspaces if their data is there. {@code backup restore} uses this class too,
+ * with a backup as the {@link Origin}.
  */
 record SnapshotRestore(UtilContext context) {
     /** Default of a flag of etcdutl that this program accepts and logs, but does not need. */
@@ -102,7 +103,7 @@ record SnapshotRestore(UtilContext context) {
     /**
      * What an origin has written.
      *
-     * @param keyspaces null if it has only one store
+     * @param keyspaces where the keyspaces' data is; null if the origin has only the main store
      */
     record Written(KeyspaceSource.State state, @Nullable KeyspaceSource keyspaces) {}
 
@@ -150,7 +151,10 @@ record SnapshotRestore(UtilContext context) {
         }
     }
 
-    /** Like etcdutl, this reads only the database. */
+    /**
+     * Warns if the file is the database in a member's data directory. Like etcdutl, the restore
+     * reads only that file, and misses the writes that are only in the log.
+     */
     private void warnOfLog(Path file) {
         Path directory = StoppedStore.directoryOf(file);
         if (directory != null) {
@@ -228,8 +232,8 @@ record SnapshotRestore(UtilContext context) {
     /**
      * The keyspaces to restore.
      *
-     * @param version that with which their groups begin
-     * @param access says whom the restored stores admit
+     * @param version the cluster version with which their raft groups begin
+     * @param access lines that tell the operator which clients the restored stores admit
      */
     private record Listed(
             List<Keyspace> keyspaces,
@@ -238,6 +242,10 @@ record SnapshotRestore(UtilContext context) {
             KeyspaceSource.Later later,
             List<String> access) {}
 
+    /**
+     * Reads the keyspaces from the restored catalog. It also clears the cluster version in the
+     * database if that is newer than {@code compat}.
+     */
     private Listed list(Database database, CompatVersion compat, Written main, Path data)
             throws IOException {
         Catalog catalog;
@@ -317,8 +325,9 @@ record SnapshotRestore(UtilContext context) {
     }
 
     /**
-     * An earlier restore may have bumped the revision too. The bump is not raised here, because all
-     * members must get the same one, also if the others already run and add to the backup.
+     * Warns if the bumped revision is not above the highest one that clients have seen, which an
+     * earlier restore may have bumped too. This does not raise the bump by itself, because all
+     * members must get the same one, even if the others already run and add to the backup.
      */
     private void warnOfSmallBump(KeyspaceSource.State state, long bump) {
         long lost = state.seenRevision() - state.revision();
@@ -350,7 +359,10 @@ record SnapshotRestore(UtilContext context) {
                 result.missing(), listed.later().lost(), listed.source().fromFlags());
     }
 
-    /** The paths for the log, as the user wrote them. */
+    /**
+     * Returns the names and values for the log lines of the restore, with the paths as the user
+     * wrote them.
+     */
     private static Object[] places(ParsedFlags flags, String from) {
         String data = flags.text("data-dir");
         String given = data.isEmpty() ? flags.text("name") + ".etcd" : data;

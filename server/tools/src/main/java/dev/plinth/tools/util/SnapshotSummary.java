@@ -45,7 +45,7 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 
-/** {@code snapshot status}: checks a snapshot file and prints a summary. */
+/** {@code plinth util snapshot status}: checks a snapshot file and prints a summary. */
 record SnapshotSummary(UtilContext context) {
     Command command() {
         return new Command("status <filename>", "Gets backend snapshot status of a given file")

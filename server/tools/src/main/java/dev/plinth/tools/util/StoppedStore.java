@@ -15,7 +15,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files of a member or a replica that does not run.
+ * Reads the database and the write-ahead log of a stopped member, or of a stopped replica of a
+ * keyspace. The tools use it to compare such stores, and to copy one with all its writes.
  *
  * @param directory its data directory
  * @param log the folder with its log
@@ -25,6 +26,8 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
     private static final long LOCK_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     /**
+     * Finds the log of a data directory.
+     *
      * @param walDir the member's {@code --wal-dir}; null if it has none
      */
     static StoppedStore of(UtilContext context, Path directory, @Nullable Path walDir)

@@ -6,10 +6,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the directory of a stopped member holds.
+ * What {@code plinth util recover} has found in the data directory of a stopped member or replica:
+ * whose it is, and where its log ends.
  *
- * @param dataDir as the user gave it
- * @param walDir likewise; null if the log is in the data directory
+ * @param dataDir the data directory, as the user gave it
+ * @param walDir the folder of the log, as the user gave it; null if the log is in the data
+ *     directory
  * @param lastIndex the last entry in the log, or in the database if that is further
  * @param commitIndex the last entry that the member knew to be committed
  * @param hasLostLog whether the log ends before the database, so that it may lack entries that the

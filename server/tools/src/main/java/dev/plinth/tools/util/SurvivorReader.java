@@ -100,7 +100,10 @@ final class SurvivorReader {
         }
     }
 
-    /** The leader's database, if the member stopped before it had installed that. */
+    /**
+     * The path of the snapshot that the member received from its leader. The file exists if the
+     * member stopped before it had installed that snapshot.
+     */
     static Path received(Database database, Replay log) {
         return database.path().resolveSibling("%016x.snap.db".formatted(log.snapshot().index()));
     }
@@ -136,7 +139,10 @@ final class SurvivorReader {
         members.put(member.id(), member);
     }
 
-    /** The database lags behind the log, so the last changes of members may only be in the log. */
+    /**
+     * Applies an entry to the list of members, if it concerns a member. The database lags behind
+     * the log, so the last such changes may only be in the log.
+     */
     private void follow(Entry entry) throws RaftDecodeException {
         Bytes data = entry.data();
         if (data == null) {

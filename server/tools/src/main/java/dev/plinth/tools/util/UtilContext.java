@@ -28,7 +28,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Everything that the offline commands take from the outside.
+ * What the commands of {@code plinth util} need from the process, with helpers that open files and
+ * print results.
  *
  * @param clock for locks and logs
  * @param directory base of relative paths

@@ -18,7 +18,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
-/** {@code plinth util}, also under the name {@code etcdutl}. */
+/**
+ * The main class of {@code plinth util}, which also runs under the name {@code etcdutl}. Its
+ * commands work on files and backups, without a running member.
+ */
 public final class UtilTool {
     private static final List<Flag> GLOBAL =
             List.of(
