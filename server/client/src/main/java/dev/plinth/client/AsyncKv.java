@@ -30,7 +30,9 @@ public final class AsyncKv {
     private final CallOptions options;
     private final Namespace namespace;
 
-    /** Null if a read may return an older state than the read before. */
+    /**
+     * Keeps reads from going back in time; null unless the view is {@link PlinthClient#ordered}.
+     */
     private final @Nullable OrderingGuard ordering;
 
     AsyncKv(

@@ -11,7 +11,10 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
-/** Makes calls and opens streams with {@link CallOptions}. Any thread may use it. */
+/**
+ * Connects the client's API classes, such as {@link Kv}, to the {@link RpcClient}. It turns {@link
+ * CallOptions} into the headers and the deadline of each call. Any thread may use it.
+ */
 final class Calls {
     private final RpcClient rpc;
     private final Duration defaultDeadline;

@@ -3,7 +3,7 @@ package dev.plinth.client;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 
 /**
- * The header of every response, about the server that sent it.
+ * The header that every response has. It describes the member that sent the response.
  *
  * @param clusterId id of the cluster, uses all 64 bits
  * @param memberId id of the member that responded, uses all 64 bits

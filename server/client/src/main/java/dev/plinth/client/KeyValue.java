@@ -13,7 +13,9 @@ package dev.plinth.client;
  */
 public record KeyValue(
         Bytes key, Bytes value, long createRevision, long modRevision, long version, long lease) {
-    /** Converts a server's response. Removes the prefix that the client adds to all its keys. */
+    /**
+     * Converts a key and value from the server, and removes the namespace's prefix from the key.
+     */
     static KeyValue of(dev.plinth.api.mvccpb.KeyValue item, Namespace namespace) {
         return new KeyValue(
                 namespace.strip(item.getKey()),

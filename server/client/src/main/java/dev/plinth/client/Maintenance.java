@@ -65,11 +65,14 @@ public final class Maintenance {
      * the same.
      *
      * @param revision the last revision that it includes
-     * @param compactRevision that of the last compaction; -1 if there was none
+     * @param compactRevision the revision of the last compaction; -1 if there was none
      */
     public record StoreHash(int hash, long revision, long compactRevision) {}
 
-    /** Like {@link #hash} for all history, and says which revisions that covers. */
+    /**
+     * Returns a hash of the member's keys and whole history, with the revisions that the hash
+     * covers.
+     */
     public StoreHash currentHash() {
         return Await.result(
                 calls.call(
@@ -84,8 +87,8 @@ public final class Maintenance {
     }
 
     /**
-     * Defragments the member's database, which returns free space to the file system. The member
-     * does not respond to other requests meanwhile.
+     * Defragments the member's database, which returns free space to the file system. An etcd
+     * member does not respond to other requests meanwhile.
      */
     public void defragment() {
         var _ =

@@ -37,6 +37,7 @@ record Namespace(Bytes prefix) {
         return prefix.content().concat(key.content());
     }
 
+    /** Encodes a range for the protocol, with the prefix added. */
     Interval interval(KeyRange range) {
         return switch (range) {
             case KeyRange.Single(Bytes key) -> new Interval(key(key), ByteString.EMPTY);

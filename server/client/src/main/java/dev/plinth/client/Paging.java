@@ -9,9 +9,10 @@ import java.util.NoSuchElementException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a range in pages, all at the revision of the first page. If the server supports it,
- * everything after the first page comes as a stream. Otherwise, or if the stream breaks, each page
- * is a separate call. One thread may use it, but any thread may call {@link #close}.
+ * Reads a range in pages for {@link Kv#stream} and {@link ListCursor}, all at the revision of the
+ * first page. If the server supports it, everything after the first page comes as a stream.
+ * Otherwise, or if the stream breaks, each page is a separate call. One thread may use it, but any
+ * thread may call {@link #close}.
  */
 final class Paging implements Iterator<KeyValue>, AutoCloseable {
     private static final int FIRST_ITEMS = 100;

@@ -303,8 +303,8 @@ public final class PlinthClient implements AutoCloseable {
         }
 
         /**
-         * Sets how many bytes of memory events may take that wait for the reader of one watch,
-         * before the client asks the server to stop sending. Default: 16 MiB.
+         * Sets how much memory the unread events of one watch may take. At that limit, the client
+         * asks the server to stop sending. Default: 16 MiB.
          */
         public Builder watchBufferBytes(long bytes) {
             if (bytes <= 0) {

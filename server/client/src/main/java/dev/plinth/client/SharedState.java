@@ -19,7 +19,10 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 
-/** The state that all views of a client share. */
+/**
+ * The state that all views of a {@link PlinthClient} share: the connection, and the streams of
+ * watches and of lease renewals. Thread-safe.
+ */
 final class SharedState implements AutoCloseable {
     private final RpcClient rpc;
     private final Calls calls;
@@ -65,7 +68,10 @@ final class SharedState implements AutoCloseable {
         return rpc.endpoints();
     }
 
-    /** Uses those of the servers that this client can connect to. */
+    /**
+     * Switches to the servers that the cluster has reported, as far as this client can connect to
+     * them.
+     */
     void follow(List<Endpoint> reported) {
         rpc.follow(reported);
     }
@@ -127,7 +133,10 @@ final class SharedState implements AutoCloseable {
         return shared;
     }
 
-    /** A view that is created after {@link #close} may need a stream that did not exist then. */
+    /**
+     * Whether the client was closed. A view that is created afterwards may make a new multiplexer
+     * or renewer, which must then be closed at once.
+     */
     private boolean isClosed() {
         return closed.getCount() == 0;
     }

@@ -2,7 +2,10 @@ package dev.plinth.client;
 
 import java.util.concurrent.Flow;
 
-/** The watch of one subscriber. Only the thread in {@link #run} calls the subscriber. */
+/**
+ * Delivers a watch to one subscriber of {@link Watches#publish}, as fast as the subscriber requests
+ * signals. Only the thread in {@link #run} calls the subscriber.
+ */
 final class WatchSubscription implements Flow.Subscription {
     private final WatchCursor cursor;
     private final Flow.Subscriber<? super WatchSignal> subscriber;

@@ -3,8 +3,9 @@
  *
  * <p>Start with {@link dev.plinth.client.PlinthClient}. Requests and results are immutable values
  * of this package; the API exposes no generated protobuf types. Every call has a blocking form,
- * made for virtual threads, and one that returns a {@link java.util.concurrent.CompletableFuture}.
- * Failures are {@link dev.plinth.client.EtcdException}s; the subclass tells them apart.
+ * made for virtual threads. Most calls for keys and leases also have one that returns a {@link
+ * java.util.concurrent.CompletableFuture}. Failures are {@link dev.plinth.client.EtcdException}s;
+ * the subclass tells them apart.
  *
  * <p>All types may be used by any thread unless stated otherwise. Callbacks run on virtual threads
  * of the client, so they may block. So do dependent stages of futures, unless you set another

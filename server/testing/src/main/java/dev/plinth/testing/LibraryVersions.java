@@ -15,8 +15,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Explains a failure in a project that has other versions of the server's libraries. Many other
- * versions work, so none is refused: they are only looked at after something has failed.
+ * Explains a failure of the test server if the user's project has other versions of Plinth's
+ * libraries, such as Netty or gRPC. Many other versions work, so none is refused. This class
+ * compares the versions only after something has failed.
  */
 final class LibraryVersions {
     /**
@@ -77,9 +78,10 @@ final class LibraryVersions {
     }
 
     /**
-     * A linkage error becomes the cause of an {@link IllegalStateException} that names the
-     * versions. Any other failure stays what it is, and gets that text as a suppressed exception:
-     * after a linkage error on another thread, the caller sees only a timeout.
+     * Runs an action, and names the differing versions if it fails. A linkage error becomes the
+     * cause of an {@link IllegalStateException} with that text. Any other failure is thrown as it
+     * is, with the text as a suppressed exception, because a linkage error on another thread shows
+     * only as a timeout.
      */
     static <T> T explaining(Supplier<T> action, Supplier<List<String>> jars) {
         try {

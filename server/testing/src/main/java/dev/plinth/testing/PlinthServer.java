@@ -64,7 +64,7 @@ public final class PlinthServer implements AutoCloseable {
     private final LogSink sink;
     private final List<Slot> slots = new ArrayList<>();
 
-    /** The first member that could not continue, as a sentence; null if there is none. */
+    /** A sentence that names the first member which has failed; null if none has. */
     private final AtomicReference<@Nullable String> failure = new AtomicReference<>();
 
     private @Nullable PlinthClient client;

@@ -116,7 +116,10 @@ public enum EtcdError {
      */
     RESPONSE_DROPPED(Code.INTERNAL, "plinth: the request was applied, but has no response"),
 
-    /** Not in etcd, whose members stop: the database cannot store such a name. */
+    /**
+     * Not in etcd, where such a name stops the members: the name of a user or role is too long for
+     * the database.
+     */
     NAME_TOO_LONG(Code.INVALID_ARGUMENT, "plinth: name of a user or role exceeds 32768 bytes"),
 
     /** Not in etcd: a member was to be added as a voter to a cluster with keyspaces. */
@@ -125,7 +128,10 @@ public enum EtcdError {
             "plinth: a cluster with keyspaces takes new members only as learners; add it with"
                     + " --learner, start it, and then promote it"),
 
-    /** Not in etcd: keyspaces object to a removal. The exception contains the text. */
+    /**
+     * Not in etcd: a member cannot be removed because of the keyspaces. The exception contains the
+     * text.
+     */
     REMOVAL_REFUSED(Code.FAILED_PRECONDITION, "plinth: cannot remove member"),
 
     /** An error without a fixed text. The exception contains the text. */

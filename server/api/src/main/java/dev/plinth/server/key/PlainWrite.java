@@ -3,7 +3,8 @@ package dev.plinth.server.key;
 import java.util.Arrays;
 
 /**
- * Reads the two most common writes in place, without creating messages:
+ * Parses the two most common write requests straight from their protobuf bytes, so that the server
+ * need not create message objects for them:
  *
  * <ul>
  *   <li>a put of a key and a value, perhaps with a lease;
@@ -12,8 +13,8 @@ import java.util.Arrays;
  * </ul>
  *
  * <p>It accepts only the usual encoding, with known fields in ascending order and each at most
- * once. So whatever it accepts means the same to every protobuf parser, and the caller gives
- * everything else to one. Reusable; one thread.
+ * once. So an accepted request means the same to every protobuf parser. The caller passes all other
+ * requests to a full parser. An object can be reused, but is not thread-safe.
  */
 public final class PlainWrite {
     // The fields' tags. Each is the field's number times 8, plus 2 if the field has a length.

@@ -25,7 +25,9 @@ import org.jspecify.annotations.Nullable;
  * @param <E> what the store may throw
  */
 public final class ContenderQueue<E extends Exception> {
-    /** Where the keys are. */
+    /**
+     * The store that has the queue's keys: a member itself, or a client's connection to a cluster.
+     */
     public interface Store<E extends Exception> {
         TxnResponse txn(TxnRequest request) throws E;
 
@@ -44,7 +46,7 @@ public final class ContenderQueue<E extends Exception> {
      * The result of {@link #enter}.
      *
      * @param isFirst whether it is the contender's turn
-     * @param response has succeeded if the lease had no place before
+     * @param response the result of the transaction, which has succeeded if it created the key
      */
     public record Entry(Place place, boolean isFirst, TxnResponse response) {}
 
@@ -135,7 +137,10 @@ public final class ContenderQueue<E extends Exception> {
                         .build());
     }
 
-    /** A key that does not exist has the create revision 0. */
+    /**
+     * Begins a transaction that succeeds only if the key still has the place's create revision.
+     * With the revision 0, it succeeds only if the key does not exist.
+     */
     private static TxnRequest.Builder ifStanding(Place place) {
         return TxnRequest.newBuilder()
                 .addCompare(

@@ -9,7 +9,9 @@ import dev.plinth.api.mvccpb.Event;
 import dev.plinth.api.mvccpb.KeyValue;
 
 /**
- * A store for queues that follows their keys with plain watches, as etcd's Go client does.
+ * The base class for a {@link ContenderQueue.Store} that waits for other contenders with ordinary
+ * watches, as etcd's Go client does. It can also report the leaders of an election. A subclass
+ * supplies the reads, transactions and watches.
  *
  * @param <E> what reading and watching may throw
  */
@@ -61,7 +63,10 @@ public abstract class WatchingStore<E extends Exception> implements ContenderQue
         }
     }
 
-    /** Copies the key, which may share an array with the value. */
+    /**
+     * Returns the leader without its value. The key is copied, because it may share an array with
+     * the value, and would keep that in memory.
+     */
     private static RangeResponse withoutValue(RangeResponse leader) {
         ByteString key = ByteString.copyFrom(leader.getKvs(0).getKey().asReadOnlyByteBuffer());
         return response(leader.getHeader(), KeyValue.newBuilder().setKey(key).build());

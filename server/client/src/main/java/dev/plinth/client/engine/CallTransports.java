@@ -7,8 +7,10 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What carries the calls of a client: a {@link Shortcut} for as long as that is enough, and then
- * the {@link Connection}. Thread-safe.
+ * Decides how the calls of an {@link RpcClient} reach a server. A command-line tool starts with a
+ * {@link Shortcut}, which needs no gRPC. At the first call that the shortcut cannot make, this
+ * class opens the gRPC {@link Connection}, and uses only that from then on. Other clients have the
+ * connection from the start. Thread-safe.
  */
 final class CallTransports implements AutoCloseable {
     private final EngineSettings settings;
@@ -17,7 +19,7 @@ final class CallTransports implements AutoCloseable {
     /** Null while a call uses it, and after it was given up. */
     private @Nullable Shortcut shortcut;
 
-    /** For a connection that follows a shortcut. */
+    /** The event loop of a connection that has replaced the shortcut; null until then. */
     private @Nullable EventLoops loops;
 
     private volatile boolean isClosed;
@@ -65,6 +67,7 @@ final class CallTransports implements AutoCloseable {
         return shortcut != null;
     }
 
+    /** Closes the shortcut, so that later calls use the connection. */
     void leaveShortcut() {
         Shortcut taken = take();
         if (taken != null) {
@@ -105,7 +108,7 @@ final class CallTransports implements AutoCloseable {
         return (open == null ? settings.endpoints() : open.endpoints().current()).size();
     }
 
-    /** See {@link Connection#explained}. */
+    /** Adds to the status of a timeout why connecting fails, if that is known. */
     Status explained(Status status) {
         Connection open = connection;
         return open == null ? status : open.explained(status);

@@ -19,8 +19,8 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The channel to all servers, and the thread that serves its sockets. gRPC itself only retries
- * calls that no server has seen.
+ * A client's gRPC channel to all servers, and the thread that serves its sockets. gRPC itself only
+ * retries calls that no server has seen, and {@link RpcClient} decides about the others.
  */
 final class Connection implements AutoCloseable {
     private static final int TERMINATION_SECONDS = 10;
@@ -114,7 +114,10 @@ final class Connection implements AutoCloseable {
         }
     }
 
-    /** Adds to the status of a call that ran out of time why a proxy or TLS fails, if it does. */
+    /**
+     * If a call ran out of time while a proxy or the TLS handshake fails, adds that reason to its
+     * status. Returns any other status unchanged.
+     */
     Status explained(Status status) {
         List<String> reasons = ways.failures();
         if (reasons.isEmpty() || status.getCode() != Status.Code.DEADLINE_EXCEEDED) {

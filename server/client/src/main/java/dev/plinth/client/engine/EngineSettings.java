@@ -9,10 +9,10 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How to reach a cluster, and as which user.
+ * The settings of an {@link RpcClient}: how to reach a cluster, and as which user.
  *
  * @param endpoints at least one
- * @param routes the ways to them
+ * @param routes decides whether a connection goes through a proxy
  * @param tls null for plain text, unless the first endpoint's scheme requires TLS
  * @param user null for no login
  * @param token null unless the program supplies its own tokens
@@ -53,7 +53,10 @@ public record EngineSettings(
         return endpoints.getFirst().encrypts(tls != null);
     }
 
-    /** Whether the client's kind of connection, which never changes, can reach this address. */
+    /**
+     * Whether this client can use an address. A client never changes between TLS and plain text, or
+     * between TCP and Unix sockets.
+     */
     boolean suits(Endpoint other) {
         return other.encrypts(encrypts()) == encrypts()
                 && other.isUnix() == endpoints.getFirst().isUnix();

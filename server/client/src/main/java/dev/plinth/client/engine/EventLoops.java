@@ -16,8 +16,8 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.concurrent.TimeUnit;
 
 /**
- * One thread that serves the sockets of connections, and the socket type for it. Close the
- * connections first. Any thread may use it.
+ * A Netty event loop with one thread for a client's connections, and the socket classes that fit
+ * it. Close the connections before you close this. Any thread may use it.
  */
 public final class EventLoops implements AutoCloseable {
     private static final int CONNECT_MILLIS = 30_000;
@@ -63,7 +63,7 @@ public final class EventLoops implements AutoCloseable {
         return new Sockets(tcp, unix, CONNECT_MILLIS, null);
     }
 
-    /** The thread stops by itself; nobody has to wait for it. */
+    /** Tells the thread to stop, and does not wait for that. */
     @Override
     public void close() {
         var _ = group.shutdownGracefully(0, 0, TimeUnit.SECONDS);

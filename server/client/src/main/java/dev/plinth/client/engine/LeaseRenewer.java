@@ -45,6 +45,8 @@ public final class LeaseRenewer {
     private static final class Renewal {
         final List<LeaseListener> listeners = new ArrayList<>();
         long dueAt;
+
+        /** When the lease counts as lost, unless a response arrives before. */
         long lostAt;
 
         /**
@@ -303,7 +305,7 @@ public final class LeaseRenewer {
         }
     }
 
-    /** Continues on another stream. */
+    /** Gives up a stream. At {@code reopenAt}, another one is opened and all leases are renewed. */
     private void leave(Stream old, long reopenAt) {
         stream = null;
         old.call.cancel("continues on another stream", null);
@@ -338,7 +340,7 @@ public final class LeaseRenewer {
          */
         private final Deque<Long> pending = new ArrayDeque<>();
 
-        /** Since when the first of them has waited. */
+        /** When the stream began to wait for its next response. */
         private long silentSince;
 
         private final ClientCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call;

@@ -7,10 +7,10 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * One watch and its position in the history. The position advances when the listener accepts
- * changes. A watch that resumes on another stream requests everything after its position, so each
- * change is delivered exactly once. Only the multiplexer calls this, with its lock held, except for
- * {@link #isParked}.
+ * One watch of a {@link WatchMultiplexer}, and its position in the history. The position advances
+ * when the listener accepts changes. A watch that resumes on another stream requests everything
+ * after its position, so each change is delivered exactly once. Only the multiplexer calls these
+ * methods, with its lock held, except for {@link #isParked}.
  */
 public final class ResumableWatch {
     /** The state of a watch in the multiplexer. */
@@ -178,9 +178,10 @@ public final class ResumableWatch {
     }
 
     /**
-     * The server responds to the program's question up to which revision it has sent all changes to
-     * all watches. That only concerns watches that existed when it created the response, so an old
-     * response must not advance a new watch that still waits for past changes.
+     * Handles the response to a progress request, which says up to which revision the server has
+     * sent all changes to all watches. That only holds for watches that existed when the server
+     * created the response. So an old response must not advance a new watch that still waits for
+     * past changes.
      */
     void progressOfAll(WatchResponse response) {
         if (nextRevision <= createdAt && progressesToIgnore > 0) {

@@ -35,9 +35,10 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes calls, retries them where that is safe, opens streams, and logs in. Any thread may use it.
- * Results arrive on the thread of the connection or of {@link EngineSettings#callbacks}, and after
- * some errors on one of {@link EngineSettings#tasks}.
+ * The engine below the Java client and the command-line tools. It makes gRPC calls, retries them
+ * where that is safe, opens streams, and logs in. Any thread may use it. Results arrive on the
+ * thread of the connection or of {@link EngineSettings#callbacks}, and after some errors on a
+ * thread of {@link EngineSettings#tasks}.
  */
 public final class RpcClient implements AutoCloseable {
     /** Converts a failed call's status into an exception. */
@@ -262,7 +263,10 @@ public final class RpcClient implements AutoCloseable {
         private volatile @Nullable Deadline deadline;
         private volatile @Nullable ClientCall<Q, A> current;
 
-        /** Attempts never overlap: the end of one starts the next. */
+        /**
+         * The number of attempts so far. It needs no lock, because the end of one attempt starts
+         * the next.
+         */
         private int attempts;
 
         Unary(
@@ -328,7 +332,10 @@ public final class RpcClient implements AutoCloseable {
             return "";
         }
 
-        /** A call that has failed or was cancelled while it waited must not be carried out. */
+        /**
+         * Sends the call with the token that has arrived, unless the call has failed or was
+         * cancelled while it waited.
+         */
         private void sendWith(CompletableFuture<String> token) {
             if (token.isCompletedExceptionally() || result.isDone()) {
                 return;
@@ -355,7 +362,10 @@ public final class RpcClient implements AutoCloseable {
             }
         }
 
-        /** Tries the shortcut, and opens the connection if that leaves the call to it. */
+        /**
+         * Tries to make the call on the shortcut. Returns false if gRPC has to make it, and has
+         * then opened the connection.
+         */
         private boolean endsWithoutGrpc(String token) {
             Deadline limit = deadline;
             Shortcut.Outcome<A> outcome =
@@ -477,7 +487,10 @@ public final class RpcClient implements AutoCloseable {
             private final String token;
             private final SendTracer tracer;
 
-            /** Where to go for the end of the call; null if gRPC has done that. */
+            /**
+             * The executor that handles the end of the call; null if gRPC already calls this
+             * listener on the right one.
+             */
             private final @Nullable Executor callbacks;
 
             private @Nullable A response;

@@ -39,7 +39,9 @@ public record TlsFiles(
         return new DialingSslContext(open(TlsProfile.Offer.GRPC), TlsFiles::warn);
     }
 
-    /** Reads the files, for HTTP/1.1. Fails like {@link #context}. */
+    /**
+     * Reads the files, for HTTP/1.1 requests such as {@code /metrics}. Fails like {@link #context}.
+     */
     public ReloadingTlsContext forPages() throws IOException, GeneralSecurityException {
         return open(TlsProfile.Offer.USUAL);
     }

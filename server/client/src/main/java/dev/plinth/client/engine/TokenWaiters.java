@@ -6,8 +6,9 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends the calls that wait for a token in the order in which they were made. Stages of the token's
- * future would run in reverse, and a new call could overtake them. Thread-safe.
+ * Holds the calls that wait for an authentication token, and sends them in the order in which they
+ * were made. Callbacks on the token's future would not do: they run in reverse order, and a new
+ * call could overtake them. Thread-safe.
  */
 final class TokenWaiters {
     private record Waiter(CompletableFuture<String> token, Runnable proceed) {}
@@ -37,6 +38,11 @@ final class TokenWaiters {
         }
     }
 
+    /**
+     * Returns the first waiter if its token is done and no other thread is sending; otherwise null.
+     *
+     * @param isDrainer whether the caller has just sent the previous waiter, which is now removed
+     */
     private synchronized @Nullable Waiter next(boolean isDrainer) {
         if (isDrainer) {
             waiters.remove();

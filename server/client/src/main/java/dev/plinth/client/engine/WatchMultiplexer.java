@@ -39,11 +39,13 @@ public final class WatchMultiplexer {
     private static final long PAUSE_MAX_NANOS = 100_000_000;
 
     /**
-     * How many watches of a stream get reports of progress although their programs did not ask.
-     * etcd drops some if a stream has more than 128 at a time, and others need theirs.
+     * How many watches of a stream get progress notifications that their programs did not ask for,
+     * so that their positions advance. etcd drops notifications if a stream has more than 128 at a
+     * time, which would harm the watches that did ask.
      */
     private static final int REPORTED_MAX = 64;
 
+    /** How many new tokens to try in a row before the watches fail. */
     private static final int TOKENS_MAX = 3;
 
     private final RpcClient rpc;

@@ -67,6 +67,7 @@ public final class EtcdNameResolverProvider extends NameResolverProvider {
                 : null;
     }
 
+    /** Follows the instances of one service for one channel, on a virtual thread. */
     private final class Resolver extends NameResolver {
         private final String service;
         private final ServiceDirectory directory;

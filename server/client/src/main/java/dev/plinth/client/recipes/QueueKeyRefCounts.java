@@ -9,24 +9,28 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counts who uses the places of one session. A session has a single key in each queue, which all
- * its waiting and holding threads share. So only the last of them may delete it. Thread-safe.
+ * Counts the users of a session's key in each lock or election. A session has a single key in each
+ * queue, which all its waiting and holding threads share. So only the last user may delete the key.
+ * Each user is a {@link SessionQueue}. Thread-safe.
  */
 final class QueueKeyRefCounts {
-    /** What the users of one place know together. Its monitor guards the fields. */
+    /** The state that the users of one key share. Its monitor guards the fields. */
     static final class Shared {
         /** Held while the last user deletes the key. */
         private final Lock leaving = new ReentrantLock();
 
         private int users;
 
-        /** The newest place that a user has seen. */
+        /** The key with the newest create revision that a user has seen. */
         @Nullable Place place;
 
-        /** The value of a request that may have created a key without a user learning it. */
+        /**
+         * The value of a request to enter the queue whose outcome is unknown, so that the key may
+         * exist although no user knows it; null if there is no such request.
+         */
         @Nullable Bytes uncertainValue;
 
-        /** The user that stands for all campaigns that the session has won. */
+        /** The one user that holds the leadership, however many campaigns the session has won. */
         @Nullable SessionQueue leadership;
 
         private synchronized int addUsers(int change) {

@@ -21,8 +21,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One use of a session's place in the {@link ContenderQueue} of a lock or an election, from the
- * call that waits for it until it is released.
+ * One attempt of a session to take a lock or to lead an election, from the call that waits for it
+ * until it is released. {@link Mutex} and {@link Election} are built on this. The session waits in
+ * a {@link ContenderQueue}, where all its attempts for the same name share one key, which is called
+ * its place.
  */
 final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
     private final Session session;
@@ -123,7 +125,9 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
         }
     }
 
-    /** Returns false if the deadline passed. */
+    /**
+     * Waits until the session is first in the queue. Returns false if the deadline passed before.
+     */
     private boolean awaitTurn() {
         if (deadlineNanos != null && deadlineNanos - System.nanoTime() <= 0) {
             return false;
@@ -145,7 +149,10 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
         return kv.txn(request);
     }
 
-    /** Watches the whole queue, because the session's own key may be deleted first. */
+    /**
+     * Waits until the key ahead in the queue, or the session's own key, is deleted. Returns false
+     * if the deadline passed before.
+     */
     @Override
     public boolean awaitDeletion(ByteString key, long revision) {
         Bytes ahead = Bytes.copyOf(key.substring(kv.namespace().size()).toByteArray());
@@ -178,8 +185,8 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
     }
 
     /**
-     * Returns the use that stands for the session's leadership. A further campaign only changes the
-     * value, so resigning once must be enough.
+     * Returns the one attempt that stands for the session's leadership, and releases any other. A
+     * further campaign only changes the value, so resigning once must be enough.
      */
     SessionQueue asLeadership() {
         SessionQueue kept = this;
@@ -203,7 +210,10 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
         return isOpen.get() && session.isAlive();
     }
 
-    /** Ends this use. Calling it again repeats the deletion, which may have failed. */
+    /**
+     * Ends this attempt, and deletes the key unless other attempts share it. Calling this again
+     * repeats the deletion, which may have failed.
+     */
     void release() {
         quit(true);
     }
@@ -215,7 +225,8 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
         if (own != null) {
             share(joined, own);
         }
-        // An interrupt must not prevent it, because others would wait until the session ends.
+        // An interrupt must not prevent the deletion, because other sessions would wait until the
+        // session ends.
         session.places()
                 .quit(
                         name,
@@ -231,7 +242,8 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
             uncertainValue = joined.uncertainValue;
         }
         if (uncertainValue != null) {
-            // A read could overtake the request whose outcome is unknown. A write follows it.
+            // Find the key with a write, which is ordered after the request whose outcome is
+            // unknown. A read could overtake that request.
             known = queue.enter(session.lease(), raw(uncertainValue)).place();
         }
         if (known != null) {
@@ -242,6 +254,7 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
         }
     }
 
+    /** A transaction condition that holds while the session keeps this place in the queue. */
     Cmp stillThere() {
         return Cmp.createRevision(key()).is(place().createRevision());
     }

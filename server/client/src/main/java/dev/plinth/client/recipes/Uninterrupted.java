@@ -2,7 +2,10 @@ package dev.plinth.client.recipes;
 
 import dev.plinth.client.EtcdException;
 
-/** Calls that give something up for others, and so must happen even on an interrupted thread. */
+/**
+ * Makes calls that release a lock or a lease. Other programs wait for these, so they must happen
+ * even on an interrupted thread.
+ */
 final class Uninterrupted {
     private static final long REPEAT_NANOS_MAX = 5_000_000_000L;
 

@@ -32,7 +32,7 @@ public final class WorkQueue {
     private static final int PRIORITY_MAX = 99_999;
     private static final Pattern PRIORITY = Pattern.compile("(\\d{5})/");
 
-    /** Follows all digits. */
+    /** The character after the digits in ASCII, which ends the range of all priorities. */
     private static final String END = ":";
 
     private final PlinthClient client;
