@@ -11,7 +11,10 @@ import jdk.jfr.Configuration;
 import jdk.jfr.Recording;
 import org.jspecify.annotations.Nullable;
 
-/** A flight recording of the writes, the reads, or both. */
+/**
+ * Records a profile of {@code plinth bolt bench} with Java Flight Recorder. It covers the
+ * benchmark's writes, its reads, or both.
+ */
 final class BenchProfile implements AutoCloseable {
     private final String mode;
     private final List<Path> targets;

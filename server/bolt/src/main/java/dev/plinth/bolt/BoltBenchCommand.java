@@ -17,8 +17,8 @@ import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * {@code bench}: runs the same synthetic load as bbolt's command. Profiles are Java Flight Recorder
- * files; the three profile flags differ only in the file name.
+ * {@code plinth bolt bench}: runs the same synthetic load as bbolt's command. Profiles are Java
+ * Flight Recorder files; the three profile flags differ only in the file name.
  */
 final class BoltBenchCommand extends BoltCommand {
     private static final Set<String> WRITE_MODES = Set.of("seq", "rnd", "seq-nest", "rnd-nest");

@@ -18,8 +18,8 @@ import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The load of {@code bench}. Keys start with a sequential or random number of four bytes, and
- * values are zeros. Reads repeat for at least a second.
+ * Makes the writes and reads that {@code plinth bolt bench} measures. Keys start with a sequential
+ * or random number of four bytes, and values are zeros. Reads repeat for at least a second.
  */
 final class BoltBenchmark {
     private static final byte[] BUCKET = "bench".getBytes(StandardCharsets.UTF_8);

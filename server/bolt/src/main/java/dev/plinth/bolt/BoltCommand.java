@@ -19,7 +19,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongPredicate;
 
-/** The common part of all commands: paths, output and error messages. */
+/**
+ * The base class of the commands of {@code plinth bolt}. It resolves their paths, opens the
+ * database file, and converts the page store's errors to bbolt's messages.
+ */
 abstract class BoltCommand extends ToolCommand {
 
     private final BoltContext context;
@@ -130,7 +133,10 @@ abstract class BoltCommand extends ToolCommand {
         }
     }
 
-    /** For commands that also show or copy damaged pages: names those among the wanted ones. */
+    /**
+     * Prints a warning for each wanted page whose checksum is wrong. This is for commands that show
+     * or copy a page even if it is damaged.
+     */
     final void warnOfDamage(LongPredicate isWanted) throws CommandFailure {
         for (String warning :
                 SavedChecksums.warnings(disk(), source(), context.clock(), isWanted)) {
@@ -138,11 +144,15 @@ abstract class BoltCommand extends ToolCommand {
         }
     }
 
+    /** Opens the file in the first argument for inspection. */
     final InspectedFile inspect() throws CommandFailure {
         return InspectedFile.open(disk(), source(), context.lockWait());
     }
 
-    /** For errors that bbolt has too, prints its words, which name neither file nor page. */
+    /**
+     * Converts an error of the page store. Errors that bbolt has too get bbolt's words, which name
+     * neither the file nor the page.
+     */
     private CommandFailure failure(DatabaseException e) {
         return switch (e) {
             case DatabaseException.Invalid _,
@@ -180,7 +190,10 @@ abstract class BoltCommand extends ToolCommand {
         return findings;
     }
 
-    /** bbolt and the page store only say "EOF" or "unexpected EOF". */
+    /**
+     * Adds an explanation to a message that only says "EOF" or "unexpected EOF", as bbolt and the
+     * page store do.
+     */
     static String explained(String message) {
         return message.endsWith("EOF") ? message + " (the file is too short)" : message;
     }

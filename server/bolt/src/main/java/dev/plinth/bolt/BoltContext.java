@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.random.RandomGenerator;
 
 /**
- * Everything that the commands take from the outside.
+ * Everything that the commands of {@code plinth bolt} take from the outside.
  *
  * @param directory base of relative paths on the command line
  * @param temporary folder for the benchmark's file

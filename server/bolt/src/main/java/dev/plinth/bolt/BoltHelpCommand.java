@@ -5,7 +5,9 @@ import dev.plinth.cli.CommandFailure;
 import java.util.ArrayList;
 import java.util.List;
 
-/** {@code help}: another way to ask for a command's help. */
+/**
+ * {@code plinth bolt help}: prints a command's help, by running that command with {@code --help}.
+ */
 final class BoltHelpCommand extends BoltCommand {
     BoltHelpCommand(BoltContext context) {
         super(

@@ -16,7 +16,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.random.RandomGenerator;
 
-/** {@code plinth bolt}, also under the name {@code bbolt}. */
+/**
+ * The main class of {@code plinth bolt}, which also runs under the name {@code bbolt}. Its commands
+ * inspect and repair database files in bbolt's format.
+ */
 public final class BoltTool {
     private static final int OUTPUT_BUFFER_BYTES = 1 << 16;
 

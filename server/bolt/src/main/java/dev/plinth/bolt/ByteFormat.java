@@ -11,7 +11,10 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.Locale;
 
-/** Formats and parses keys and values. */
+/**
+ * Formats keys and values for the output of {@code plinth bolt}, and parses keys on its command
+ * line. The names of the formats are bbolt's.
+ */
 final class ByteFormat {
     static final String NAMES = "auto|ascii-encoded|hex|bytes|redacted";
 

@@ -4,7 +4,10 @@ import dev.plinth.cli.Command;
 import dev.plinth.cli.CommandFailure;
 import dev.plinth.cli.Flag;
 
-/** {@code plinth bolt surgery clear-page}: removes all elements from a page of a copy. */
+/**
+ * {@code plinth bolt surgery clear-page}: copies a database file, and removes all elements from one
+ * page of the copy.
+ */
 final class ClearPageCommand extends SurgeryCommand {
     ClearPageCommand(BoltContext context) {
         super(
@@ -31,7 +34,7 @@ final class ClearPageCommand extends SurgeryCommand {
         out().println("The page (" + Long.toUnsignedString(page) + ") was cleared");
     }
 
-    /** Returns the page id, unless it is one of the two meta pages. */
+    /** Returns the page id. Throws for the meta pages 0 and 1, which cannot be cleared. */
     static long clearablePage(long page) throws CommandFailure {
         if (page == 0 || page == 1) {
             throw new CommandFailure("the pageId must be at least 2, but got " + page);

@@ -15,7 +15,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 
-/** {@code compact}: copies a whole database into a new file. */
+/** {@code plinth bolt compact}: copies a whole database into a new file. */
 final class CompactCommand extends BoltCommand {
     private static final String DESCRIPTION =
             """
@@ -66,7 +66,10 @@ final class CompactCommand extends BoltCommand {
         }
     }
 
-    /** A copy that ends at a damaged page would look complete, so it must not begin. */
+    /**
+     * Verifies the source's page checksums, and then opens the target. A copy that stopped at a
+     * damaged page would look complete, so it must not begin.
+     */
     private Database openTarget(Database source, Path to, Options options) {
         source.requireChecksums();
         return Database.open(disk(), to, options);

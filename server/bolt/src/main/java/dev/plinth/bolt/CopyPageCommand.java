@@ -5,7 +5,10 @@ import dev.plinth.cli.CommandFailure;
 import dev.plinth.cli.Flag;
 import dev.plinth.pagestore.surgery.Surgery;
 
-/** {@code plinth bolt surgery copy-page}: overwrites a page of a copy with another page. */
+/**
+ * {@code plinth bolt surgery copy-page}: copies a database file, and overwrites one page of the
+ * copy with another page.
+ */
 final class CopyPageCommand extends SurgeryCommand {
     CopyPageCommand(BoltContext context) {
         super(

@@ -10,7 +10,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 
-/** {@code dump}: prints pages in hexadecimal. */
+/** {@code plinth bolt dump}: prints pages of a database file in hexadecimal. */
 final class DumpCommand extends BoltCommand {
     private static final int LINE_BYTES = 16;
 

@@ -10,7 +10,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.HexFormat;
 
-/** {@code get}: prints one value. */
+/** {@code plinth bolt get}: prints the value of one key in a bucket. */
 final class GetCommand extends ReadingCommand {
     GetCommand(BoltContext context) {
         super(

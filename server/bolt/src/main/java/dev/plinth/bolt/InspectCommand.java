@@ -8,7 +8,7 @@ import dev.plinth.pagestore.inspect.BucketStructure;
 import dev.plinth.pagestore.inspect.InspectedFile;
 import java.util.List;
 
-/** {@code inspect}: prints the tree of buckets as JSON. */
+/** {@code plinth bolt inspect}: prints the tree of buckets as JSON. */
 final class InspectCommand extends BoltCommand {
     private static final String INDENT = "    ";
 

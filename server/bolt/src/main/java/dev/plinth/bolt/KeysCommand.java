@@ -7,7 +7,7 @@ import dev.plinth.cli.Flag;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Cursor;
 
-/** {@code keys}: prints the keys of a bucket, including the names of nested buckets. */
+/** {@code plinth bolt keys}: prints the keys of a bucket, including the names of nested buckets. */
 final class KeysCommand extends ReadingCommand {
     KeysCommand(BoltContext context) {
         super(

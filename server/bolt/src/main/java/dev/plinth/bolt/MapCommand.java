@@ -15,7 +15,10 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.charset.StandardCharsets;
 
-/** {@code map}: draws the file. bbolt has no such command. */
+/**
+ * {@code plinth bolt map}: draws the pages of a database file as an HTML page. bbolt has no such
+ * command.
+ */
 final class MapCommand extends BoltCommand {
     private static final String DESCRIPTION =
             """

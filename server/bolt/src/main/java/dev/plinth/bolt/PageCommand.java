@@ -12,7 +12,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * {@code page}: prints pages in readable form. It continues after a page that cannot be printed.
+ * {@code plinth bolt page}: prints pages of a database file in readable form. It continues after a
+ * page that cannot be printed.
  */
 final class PageCommand extends BoltCommand {
     static final String SEPARATOR = "=".repeat(47);

@@ -13,7 +13,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 
-/** {@code page-item}: prints one element of a leaf page. */
+/** {@code plinth bolt page-item}: prints one element of a leaf page. */
 final class PageItemCommand extends BoltCommand {
     PageItemCommand(BoltContext context) {
         super(

@@ -10,7 +10,10 @@ import java.io.PrintStream;
 import java.util.HexFormat;
 import java.util.Locale;
 
-/** Prints a page in readable form. The page and its overflow pages are called a run. */
+/**
+ * Prints a page of a bbolt file in readable form, for {@code plinth bolt page}. The page and its
+ * overflow pages are called a run.
+ */
 record PagePrinter(PrintStream out, String format) {
     void print(RawRun run) throws CommandFailure {
         out.println("Page ID:    " + Long.toUnsignedString(PageHeader.id(run.segment(), 0)));

@@ -7,7 +7,7 @@ import dev.plinth.pagestore.PageInfo;
 import dev.plinth.pagestore.inspect.InspectedFile;
 import java.util.Locale;
 
-/** {@code pages}: prints a table of all pages. */
+/** {@code plinth bolt pages}: prints a table of all pages. */
 final class PagesCommand extends BoltCommand {
     private static final String DESCRIPTION =
             """

@@ -9,7 +9,10 @@ import dev.plinth.pagestore.options.Options;
 import dev.plinth.text.RawText;
 import java.util.List;
 
-/** A command that reads a bucket of a database opened for reading. */
+/**
+ * The base class of {@code plinth bolt get} and {@code keys}, which open a database read-only and
+ * read one bucket.
+ */
 abstract class ReadingCommand extends BoltCommand {
     ReadingCommand(BoltContext context, Command description) {
         super(context, description);

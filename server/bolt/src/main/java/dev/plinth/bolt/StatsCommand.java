@@ -13,7 +13,10 @@ import dev.plinth.pagestore.options.Options;
 import dev.plinth.text.RawText;
 import java.util.Arrays;
 
-/** {@code stats}: prints the pages, bytes and keys of the top-level buckets with a given prefix. */
+/**
+ * {@code plinth bolt stats}: prints the pages, bytes and keys of the top-level buckets with a given
+ * prefix.
+ */
 final class StatsCommand extends BoltCommand {
     private static final String DESCRIPTION =
             """

@@ -13,7 +13,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** A command that copies the file and changes the copy. */
+/**
+ * The base class of the {@code plinth bolt surgery} commands that repair a database. Each copies
+ * the file to {@code --output}, and changes only the copy.
+ */
 abstract class SurgeryCommand extends BoltCommand {
     private static final Flag OUTPUT =
             Flag.text("output", "", "path to the filePath db file").required();
@@ -59,7 +62,7 @@ abstract class SurgeryCommand extends BoltCommand {
                                 + " already exists");
             }
             FileCopy.make(disk(), source, target());
-            // The copy has no checksums, so this is the last chance to tell.
+            // The copy has no checksums, so this is the last chance to report damaged pages.
             warnOfDamage(_ -> true);
         } catch (IOException | SurgeryException | DatabaseException e) {
             throw new CommandFailure(prefix + " copy file failed: " + e.getMessage());

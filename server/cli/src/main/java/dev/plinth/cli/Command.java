@@ -92,7 +92,7 @@ public final class Command {
         return this;
     }
 
-    /** Adds flags for this command, which passes them on: all commands below it accept them too. */
+    /** Adds flags that this command and all commands below it accept. */
     public Command inheritedFlags(List<Flag> more) {
         passedOnFlags.addAll(more);
         return this;
@@ -241,6 +241,7 @@ public final class Command {
         return shared;
     }
 
+    /** Whether the command has a flag with this name, as its own or from a parent. */
     public boolean takes(String flag) {
         return flag(flag) != null;
     }
@@ -272,7 +273,7 @@ public final class Command {
         return null;
     }
 
-    /** The parent if its flags are for this command too. */
+    /** Returns the parent, or null if this command does not inherit its flags. */
     private @Nullable Command flagParent() {
         return hasOwnFlagsOnly ? null : parent;
     }

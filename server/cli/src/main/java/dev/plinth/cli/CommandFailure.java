@@ -3,9 +3,9 @@ package dev.plinth.cli;
 import java.util.List;
 
 /**
- * A command is used in a wrong way. The error stream gets {@code Error:} with the message, the
- * details, and the usage of the command. The exit code is 1, or 2 for a {@linkplain Command#strict
- * strict} command.
+ * Thrown if a command is used in a wrong way. Unlike after a {@link ToolFailure}, the usage is
+ * printed: the error stream gets {@code Error:} with the message, the details, and the usage of the
+ * command. The exit code is 1, or 2 for a {@linkplain Command#strict strict} command.
  */
 public final class CommandFailure extends Exception {
     private static final long serialVersionUID = 1L;

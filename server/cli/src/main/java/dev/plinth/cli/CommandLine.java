@@ -104,6 +104,7 @@ public final class CommandLine {
         return failure.code();
     }
 
+    /** Prints an error with the command's usage, and returns the exit code. */
     private int refused(Command command, CommandFailure failure) {
         console.flush();
         String error = "Error: " + Secrets.inText(String.valueOf(failure.getMessage()));
@@ -221,7 +222,8 @@ public final class CommandLine {
         List<String> similar = new ArrayList<>();
         for (Command each : root.subcommands()) {
             String name = each.name().toLowerCase(Locale.ROOT);
-            // Short names are close to anything, so only a long beginning suggests an addition.
+            // A command that etcd's tool lacks is suggested only if it starts with the typed word
+            // of three or more letters. Short names such as du are similar to almost any word.
             if (each.needsFullName()
                     ? typed.length() > 2 && name.startsWith(typed)
                     : name.startsWith(typed)

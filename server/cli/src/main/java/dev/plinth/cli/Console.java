@@ -72,7 +72,9 @@ public final class Console {
         }
     }
 
-    /** Whether these are the standard streams of this process, which its programs can inherit. */
+    /**
+     * Whether these are the standard streams of this process, which child processes can inherit.
+     */
     public boolean isOfProcess() {
         return isOfProcess;
     }

@@ -5,6 +5,7 @@ package dev.plinth.cli;
  *
  * @param name long name, without dashes
  * @param shorthand one letter, or empty
+ * @param initial the default value, as text
  * @param usage one line for the help text
  * @param isRequired whether the command fails without the flag
  */
@@ -36,30 +37,35 @@ public record Flag(
         return new Flag(name, "", FlagType.UINT64, Long.toUnsignedString(initial), usage, false);
     }
 
-    /** A duration that only Plinth has. */
+    /**
+     * A flag for a duration that only Plinth's tool has. Its value may have spaces around the
+     * units.
+     */
     public static Flag duration(String name, String initial, String usage) {
         return new Flag(name, "", FlagType.OWN_DURATION, initial, usage, false);
     }
 
-    /** A duration that etcd's tool has too, so it takes only Go's syntax. */
+    /** A flag for a duration that etcd's tool has too, so it takes only Go's syntax. */
     public static Flag goDuration(String name, String initial, String usage) {
         return new Flag(name, "", FlagType.DURATION, initial, usage, false);
     }
 
+    /** A flag for a list of texts, separated by commas. It may be repeated. */
     public static Flag texts(String name, String initial, String usage) {
         return new Flag(name, "", FlagType.STRINGS, initial, usage, false);
     }
 
+    /** A flag for a decimal number. Unlike with {@link #number}, a prefix such as 0x is refused. */
     public static Flag count(String name, int initial, String usage) {
         return new Flag(name, "", FlagType.COUNT, String.valueOf(initial), usage, false);
     }
 
-    /** A flag for a list of such numbers. */
+    /** A flag for a list of decimal numbers, separated by commas. */
     public static Flag counts(String name, String initial, String usage) {
         return new Flag(name, "", FlagType.COUNTS, initial, usage, false);
     }
 
-    /** A flag for texts with commas. Each one needs the flag again. */
+    /** A flag that is given once for each text, so that a text may contain commas. */
     public static Flag repeated(String name, String usage) {
         return new Flag(name, "", FlagType.STRING_ARRAY, "", usage, false);
     }

@@ -21,13 +21,13 @@ public enum FlagType {
     FLOAT("float"),
     /** A duration with a unit, such as {@code 1.5s}. */
     DURATION("duration"),
-    /** The same for a flag that etcd's tools do not have. A space may precede the unit. */
+    /** A duration for a flag that etcd's tools do not have. A space may precede the unit. */
     OWN_DURATION("duration"),
     /** Texts, separated by commas. The flag may be repeated. */
     STRINGS("strings"),
     /** A decimal number, without the prefixes for other bases that {@link #INT} accepts. */
     COUNT("int"),
-    /** Such numbers, separated by commas. The flag may be repeated. */
+    /** Decimal numbers, separated by commas. The flag may be repeated. */
     COUNTS("ints"),
     /** Any text, which may contain commas. The flag may be repeated. */
     STRING_ARRAY("stringArray");

@@ -151,6 +151,7 @@ public final class ParsedFlags {
         return isHelpAsked;
     }
 
+    /** Whether the flag is on the command line. */
     public boolean isGiven(String name) {
         return given.containsKey(name);
     }
@@ -246,7 +247,10 @@ public final class ParsedFlags {
         return choice(name, text(name), all, word);
     }
 
-    /** The values of a flag for a list of such words, of which there must be at least one. */
+    /**
+     * The values of a flag for a list of choices, as in {@link #choice}. There must be at least
+     * one.
+     */
     public <T> List<T> choices(String name, T[] all, Function<T, String> word)
             throws CommandFailure {
         List<String> words = texts(name);
@@ -274,7 +278,10 @@ public final class ParsedFlags {
         return GoDuration.parseNanos(GoDuration.withoutSpaces(text(name)));
     }
 
-    /** What each use of a flag gives, as it is. Without a use, there is nothing. */
+    /**
+     * The value of each occurrence of a flag on the command line, not split at commas. The list is
+     * empty if the flag is not given.
+     */
     public List<String> uses(String name) {
         return given.getOrDefault(name, List.of());
     }

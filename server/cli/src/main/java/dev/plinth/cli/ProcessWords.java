@@ -57,7 +57,10 @@ public final class ProcessWords {
         }
     }
 
-    /** Without question marks, since one may stand for a byte that could not be decoded. */
+    /**
+     * Whether the virtual machine has certainly decoded a word correctly: it is ASCII, and has no
+     * question mark, which may stand for a byte that could not be decoded.
+     */
     private static boolean isPlain(String word) {
         return word.chars().allMatch(c -> c < 0x80 && c != '?');
     }

@@ -1,6 +1,9 @@
 package dev.plinth.cli;
 
-/** A command fails. This has the line to print after {@code Error:}, and the exit code. */
+/**
+ * Thrown if a command fails. It has the line to print after {@code Error:}, and the exit code.
+ * Unlike after a {@link CommandFailure}, the usage is not printed.
+ */
 public final class ToolFailure extends Exception {
     private static final long serialVersionUID = 1L;
 
@@ -53,6 +56,7 @@ public final class ToolFailure extends Exception {
         return error(String.valueOf(cause.getMessage()));
     }
 
+    /** Creates a failure with the code {@link #BAD_ARGUMENTS}. */
     public static ToolFailure arguments(String message) {
         return new ToolFailure(BAD_ARGUMENTS, message);
     }

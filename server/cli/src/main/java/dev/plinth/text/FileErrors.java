@@ -9,7 +9,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 
-/** Words file system errors like Go's os package. */
+/** Formats file system errors in the words of Go's os package, as etcd's tools print them. */
 public final class FileErrors {
     private FileErrors() {}
 

@@ -6,8 +6,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Hides the secrets in what a user has typed, before a program repeats it. It expects mistakes,
- * because refused input is what gets repeated. In doubt, it hides too much.
+ * Hides passwords, tokens and keys in what a user has typed, before a program prints or logs it. It
+ * also handles malformed input, because that is what error messages quote. In doubt, it hides too
+ * much.
  */
 public final class Secrets {
     /** What stands in place of a secret. */
@@ -16,24 +17,34 @@ public final class Secrets {
     private static final Pattern SECRET_FLAG =
             Pattern.compile("(?i)(?!no-)[\\w-]*(password|secret|jwt-token)");
 
-    /** These take {@code name:password}. */
+    /** The flags whose value may be {@code name:password}. */
     private static final Pattern USER_FLAG = Pattern.compile("(?i)([\\w-]*-)?user");
 
     private static final Pattern FLAG = Pattern.compile("(?s)(-+([\\w-]+))(?:=(.*))?");
     private static final Pattern FLAG_IN_TEXT = Pattern.compile("(?<![\\w-])-+([\\w-]+)=");
     private static final Pattern BEFORE_URL = Pattern.compile("(?<=://)");
 
-    /** A password may contain any character, so the last @ ends it. */
+    /**
+     * The login of a URL, in the text after {@code ://}. A password may contain any character, so
+     * the last at sign ends it.
+     */
     private static final Pattern LOGIN = Pattern.compile("(?s)^[^/].*(?=@|%40)");
 
-    /** The same without a scheme before it, also as the value of a parameter. */
+    /**
+     * A login of the form {@code name:password} before an at sign, without a scheme before it. It
+     * may be the value of a parameter.
+     */
     private static final Pattern BARE_LOGIN =
             Pattern.compile("(?<![^\\s\"=,])[\\w.-]++:(?!//)\\S+(?=@|%40)");
 
-    /** No bucket has a colon, so this is a key in the wrong place. */
+    /**
+     * An S3 URL whose bucket has a colon. No real bucket has one, so this is an access key in the
+     * wrong place.
+     */
     private static final Pattern KEY_AS_BUCKET =
             Pattern.compile("(?i)(?<=s3://)[\\w.-]+:[^\\s\"]+");
 
+    /** A parameter of a URL, except for those of an S3 URL that are known to be harmless. */
     private static final Pattern PARAMETER =
             Pattern.compile(
                     "(?<=[?&])(?!(?:endpoint|region|style|ca-file|credentials-file)="
@@ -48,7 +59,7 @@ public final class Secrets {
 
     private Secrets() {}
 
-    /** The value of a flag, whose name has no leading dashes. */
+    /** Returns a flag's value with its secrets hidden. The flag's name has no leading dashes. */
     public static String inValue(String flag, String value) {
         if (SECRET_FLAG.matcher(flag).matches() && !value.isEmpty()) {
             return HIDDEN;
@@ -60,7 +71,7 @@ public final class Secrets {
         return withoutLoginsAndKeys(value);
     }
 
-    /** A command line, word for word. */
+    /** Returns the words of a command line with their secrets hidden. */
     public static List<String> inArguments(List<String> words) {
         List<String> shown = new ArrayList<>();
         String flag = "";
@@ -83,7 +94,7 @@ public final class Secrets {
         return shown;
     }
 
-    /** A message that may quote flags and URLs. */
+    /** Returns a message, which may quote flags and URLs, with its secrets hidden. */
     public static String inText(String text) {
         for (Matcher flag = FLAG_IN_TEXT.matcher(text); flag.find(); ) {
             if (holdsSecret(flag.group(1))) {

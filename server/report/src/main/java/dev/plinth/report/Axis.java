@@ -36,7 +36,7 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
         return new Axis(roundDown(low), roundUp(Math.max(2 * low, high)), true, 1, 99);
     }
 
-    /** The same values at other positions. */
+    /** Returns an axis for the same values that is drawn from {@code first} to {@code last}. */
     public Axis onto(double first, double last) {
         return new Axis(low, high, isLogarithmic, first, last);
     }
@@ -67,6 +67,7 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
                 : (inside - low) / (high - low);
     }
 
+    /** Returns the position of a value in the image. */
     public double at(double value) {
         return from + (to - from) * share(value);
     }

@@ -44,7 +44,7 @@ public final class LineChart {
                 LineChart::number);
     }
 
-    /** Likewise, on a logarithmic scale with these labels. */
+    /** Draws lines on a logarithmic scale. {@code label} formats the values on that scale. */
     public static String logarithmic(
             String title, List<Mark> marks, List<Line> lines, DoubleFunction<String> label) {
         DoubleSummaryStatistics y = bounds(lines, point -> Math.max(point.y(), 1e-4));

@@ -1,4 +1,4 @@
 package dev.plinth.report;
 
-/** A point of a line. */
+/** A point in a {@link LineChart}, in the units of the data. */
 public record Point(double x, double y) {}
