@@ -5,7 +5,7 @@ import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import java.util.Locale;
 
-/** The format of results on the standard output. */
+/** The output formats of the {@code plinth disk} commands ({@code --write-out}). */
 enum DiskReportFormat {
     TEXT,
     JSON;

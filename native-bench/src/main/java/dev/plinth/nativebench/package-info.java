@@ -4,8 +4,8 @@
  *
  * <p>This package has the commands. {@code measure} measures writes, {@code report} formats the
  * results, and {@code calls} measures system calls. The module is a tool and not part of the
- * server: nothing depends on it, and it is the only one with JNA, for comparison. The other tools
- * are below it, because the commands use their parser.
+ * server: nothing depends on it, and it is the only one with JNA, for comparison. Its commands use
+ * the parser of {@code server/cli}, like the other tools.
  */
 @NullMarked
 package dev.plinth.nativebench;

@@ -163,7 +163,8 @@ public final class WriteCosts {
     }
 
     /**
-     * The CPU time since the last lap, if there was work. Reading that clock is too slow to waste.
+     * Returns the CPU time since the last reading, or 0 if a step has done no work. Reading that
+     * clock is slow, so it is skipped then.
      */
     private long lap(int work) {
         if (work == 0) {
@@ -174,7 +175,10 @@ public final class WriteCosts {
         return lapNanos - before;
     }
 
-    /** All that the folder's device has written; not a number if it is not a block device. */
+    /**
+     * Returns how many bytes the folder's device has written so far; NaN if it is not a block
+     * device.
+     */
     private static double deviceBytes(Path folder) throws IOException {
         long device = (Long) Files.getAttribute(folder, "unix:dev");
         long major = (device >>> 8) & 0xfff;

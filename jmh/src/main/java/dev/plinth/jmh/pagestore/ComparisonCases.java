@@ -13,8 +13,9 @@ import java.util.function.IntFunction;
  * changes in the machine's speed affect all of them. Round 0 warms up compilers and caches, and
  * does not count.
  *
- * <p>All stores get the same writes, and the shares of the records that these change are sized for
- * {@link #ROUNDS}. Each read is checked, and a scan checks the whole content after writes.
+ * <p>All stores get the same writes. Each round changes another fraction of the records, and these
+ * fractions assume the present value of {@link #ROUNDS}. Each read is checked, and a scan checks
+ * the whole content after writes.
  */
 final class ComparisonCases {
     static final int ROUNDS = 3;
@@ -46,6 +47,8 @@ final class ComparisonCases {
     private final long startNanos = System.nanoTime();
 
     /**
+     * Prepares the cases.
+     *
      * @param count how many records the large store has
      * @param readNanos how long each store reads in a round
      */
@@ -68,7 +71,10 @@ final class ComparisonCases {
         return table;
     }
 
-    /** A case has too few transactions for a JVM to compile the code that runs once in each. */
+    /**
+     * Runs many small transactions first. A case alone has too few for a JVM to compile the code
+     * that runs once per transaction.
+     */
     private void warmUp() throws IOException {
         progress("warming up");
         Content content = new Content(count / 100, SMALL_VALUE_BYTES);
@@ -118,7 +124,10 @@ final class ComparisonCases {
                                 content.checksumOfGets(GET_ORDER, from, from + gets)));
     }
 
-    /** Cycles through the records in pieces of this many, until a round's time is over. */
+    /**
+     * Measures a case of reads. Each store cycles through the records, {@code records} at a time,
+     * until the round's time is over.
+     */
     private void timed(String name, int records, Piece piece) throws IOException {
         Map<StoreProcess, Long> positions = new HashMap<>();
         measure(
@@ -135,7 +144,10 @@ final class ComparisonCases {
                 });
     }
 
-    /** The durable commits put back some of the deleted records, so their keys are new. */
+    /**
+     * Measures deletes, durable commits, and overwrites after a long reader. The durable commits
+     * put back some of the deleted records, so their keys are new.
+     */
     private void changes(Content content) throws IOException {
         int deletes = count / 40;
         writes(
@@ -180,7 +192,10 @@ final class ComparisonCases {
         return content.put(CHANGE_ORDER, from, from + puts, batch);
     }
 
-    /** Each round changes the next records. The function gives the command for its first one. */
+    /**
+     * Measures a case of writes, in which each round changes the next {@code records} records.
+     * {@code command} returns a round's command, given the position of its first record.
+     */
     private void writes(String name, int records, Content content, IntFunction<String> command)
             throws IOException {
         measure(name, (store, round) -> write(store, command.apply(round * records), records));
@@ -209,7 +224,10 @@ final class ComparisonCases {
                 });
     }
 
-    /** A size is the same each time, so it needs no rounds. */
+    /**
+     * Measures the size of the files after a load in key order. A size is the same each time, so
+     * this needs no rounds.
+     */
     private void sequentialSize() throws IOException {
         String name = "file after a sequential load";
         progress(name);
@@ -243,7 +261,10 @@ final class ComparisonCases {
         table.addRates(name, medians);
     }
 
-    /** The scan also brings all records into each store's memory. */
+    /**
+     * Closes all stores, opens them with this command, and checks their content. The check's scan
+     * also brings all records into each store's memory.
+     */
     private void reopen(String command, Content content) throws IOException {
         all("settle");
         all("close");

@@ -1,13 +1,14 @@
 package dev.plinth.jmh.pagestore;
 
 /**
- * What all stores must contain. It builds the commands of {@link StoreProcess} that take records,
- * and computes the checksums that reads must return.
+ * Keeps track of which records the stores of {@link StoreComparison} must contain. It builds the
+ * commands of {@link StoreProcess} that take records, and computes the checksums that reads must
+ * return.
  */
 final class Content {
     private final int valueBytes;
 
-    /** By record number; 0 if there is no such record. */
+    /** The version of each record's value, by record number; 0 if there is no such record. */
     private final byte[] versions;
 
     private int version = 1;

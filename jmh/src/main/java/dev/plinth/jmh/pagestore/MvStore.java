@@ -7,7 +7,10 @@ import org.h2.mvstore.MVMap;
 import org.h2.mvstore.MVStore;
 import org.h2.mvstore.type.ByteArrayDataType;
 
-/** H2's MVStore. A read transaction is a version that the store must keep. */
+/**
+ * Runs the operations of {@link StoreComparison} on H2's MVStore. A read transaction is a version
+ * that the store must keep.
+ */
 final class MvStore implements Store {
     static final String DESCRIPTION =
             "H2's store, with a cache that holds all records on the heap. It reuses free space at"

@@ -12,7 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Objects;
 
-/** Plinth's page store. */
+/** Runs the operations of {@link StoreComparison} on Plinth's page store. */
 final class PlinthStore implements Store {
     static final String DESCRIPTION =
             "the page store with its default options. Without syncs, its large commits write"

@@ -32,6 +32,8 @@ final class Records {
     private final byte[] value;
 
     /**
+     * Creates the records for one order and version.
+     *
      * @param count how many records there are; at least 2
      * @param version goes into the stamps; from 1 to 127
      */
@@ -50,8 +52,8 @@ final class Records {
         if (order == ASCENDING) {
             return number;
         }
-        // Each step permutes the numbers of this many bits. Those above the count take another
-        // turn.
+        // Each step permutes the numbers of this many bits. A result that is not below the count is
+        // permuted again.
         do {
             for (int step = 0; step < 3; step++) {
                 number = ((number + order) * 0x9E3779B97F4A7C15L) & ((1L << bits) - 1);

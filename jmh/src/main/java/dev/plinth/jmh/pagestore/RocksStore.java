@@ -14,7 +14,10 @@ import org.rocksdb.Snapshot;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 
-/** RocksDB: a log, and a tree of sorted files. A read transaction is a snapshot. */
+/**
+ * Runs the operations of {@link StoreComparison} on RocksDB, which has a log and a tree of sorted
+ * files. A read transaction is a snapshot.
+ */
 final class RocksStore implements Store {
     static final String DESCRIPTION =
             "called through JNI, with a cache for all records, Bloom filters and no compression. It"

@@ -15,7 +15,7 @@ final class SampleData {
 
     private SampleData() {}
 
-    /** SplitMix64. */
+    /** Turns a number into a pseudo-random one, with SplitMix64. */
     static long mix(long seed) {
         long z = seed + 0x9E3779B97F4A7C15L;
         z = (z ^ z >>> 30) * 0xBF58476D1CE4E5B9L;

@@ -9,9 +9,10 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * A store in a process of its own, so that it shares no heap and no compiled code with another. The
- * process prints a line that describes the store. Then it reads one command per line, and answers
- * each with the nanoseconds that it took and a checksum, or 0. It ends with its input.
+ * One store of {@link StoreComparison}, which runs in a process of its own, so that it shares no
+ * heap and no compiled code with another. The process prints a line that describes the store. Then
+ * it reads one command per line, and answers each with the nanoseconds that it took and a checksum,
+ * or 0. It ends with its input.
  *
  * <pre>
  * open, open-durable        opens the store in the folder "data". Only the second one syncs commits
@@ -41,6 +42,8 @@ final class StoreProcess implements AutoCloseable {
     private final String description;
 
     /**
+     * Starts the process.
+     *
      * @param directory exists, and is only for this store
      */
     StoreProcess(String name, Path directory, List<String> command) throws IOException {

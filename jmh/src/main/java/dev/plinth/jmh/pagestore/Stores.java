@@ -11,7 +11,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** The stores to compare. Builds the programs for those that do not run in a JVM. */
+/**
+ * The names of the stores that {@link StoreComparison} measures, and how to start their processes.
+ * It compiles the programs for those that do not run in a JVM.
+ */
 final class Stores {
     static final String PLINTH = "Plinth";
     static final String LMDB = "LMDB";

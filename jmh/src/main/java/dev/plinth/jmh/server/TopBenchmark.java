@@ -32,8 +32,9 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.Warmup;
 
 /**
- * What {@code plinth ctl top} costs a put, on average. The clock is simulated, so the recorder
- * samples as it would at {@link #callsPerSecond}, and begins a new interval every two seconds.
+ * Measures how much time a member adds to each put, on average, while {@code plinth ctl top} counts
+ * its calls. The clock is simulated, so the recorder samples as it would at {@link
+ * #callsPerSecond}, and begins a new interval every two seconds.
  */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
@@ -111,7 +112,7 @@ public class TopBenchmark {
         callsLeft = 2 * callsPerSecond;
     }
 
-    /** A call of which only the method is asked. */
+    /** A stub of a call. The recorder asks only for its method. */
     private static final class Put extends Call {
         Put() {
             super(KVGrpc.getPutMethod(), Headers.NONE, "client");

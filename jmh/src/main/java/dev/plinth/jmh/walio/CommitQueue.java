@@ -3,7 +3,11 @@ package dev.plinth.jmh.walio;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 
-/** Counts the threads that wait for the next commit. The writer takes all of them at once. */
+/**
+ * Lets the appender threads of {@link AppendComparison} wait for the log's next commit. Each
+ * waiting thread gets a sequence number (ticket), and the log writer takes all of them as one
+ * batch.
+ */
 final class CommitQueue {
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition submitted = lock.newCondition();

@@ -10,7 +10,10 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-/** A thread that writes 16 scattered blocks of a file and syncs it every 5 ms, like a database. */
+/**
+ * A thread that writes 16 scattered blocks of a file and syncs it every 5 ms, like a database. It
+ * is the second writer of {@link AppendComparison}.
+ */
 final class DatabaseImitator implements AutoCloseable {
     private static final int BLOCKS = 16;
     private static final long PAUSE_MILLIS = 5;

@@ -4,7 +4,10 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 
-/** One way to make 4 KiB durable, and the duration of each of its writes. Not thread-safe. */
+/**
+ * One way of making 4 KiB durable that {@link AppendComparison} measures, and the duration of each
+ * of its writes. Not thread-safe.
+ */
 final class WriteMethod {
     /** The role of a method in the comparison. */
     enum Kind {

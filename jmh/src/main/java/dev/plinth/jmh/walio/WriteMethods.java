@@ -16,8 +16,9 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The log, the overwrites of {@code disk bench}, and etcd's way of writing. Each has its own files,
- * because a block that another method has just written is faster to write again.
+ * Creates the write methods that {@link AppendComparison} measures: Plinth's log, plain overwrites
+ * of existing blocks as in {@code plinth disk bench}, and etcd's way of writing. Each has its own
+ * files, because a block that another method has just written is faster to write again.
  *
  * <p>A file's position on the device changes its median by a few percent. So overwrites switch to
  * the next file every few hundred writes, like the log switches segments.

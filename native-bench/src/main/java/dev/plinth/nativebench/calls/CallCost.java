@@ -1,8 +1,10 @@
 package dev.plinth.nativebench.calls;
 
 /**
- * The cost of a call with one method.
+ * A row of {@code plinth disk calls}: how long one system call takes with one method of making it.
  *
+ * @param operation the call, such as {@code getppid}
+ * @param label the name of the method, such as {@code JNA, interface}
  * @param remark note about the method
  * @param medianNanos per call, median of the batches
  * @param bestNanos per call, in the fastest batch

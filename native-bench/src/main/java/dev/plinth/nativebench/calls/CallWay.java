@@ -3,8 +3,11 @@ package dev.plinth.nativebench.calls;
 import java.io.IOException;
 
 /**
- * A method to make a system call.
+ * One method of making a system call from Java, such as through JNA, which {@link CallBench}
+ * measures.
  *
+ * @param operation the call, such as {@code getppid}
+ * @param label the name of the method in the report
  * @param remark note about the method
  * @param batch makes the calls
  */

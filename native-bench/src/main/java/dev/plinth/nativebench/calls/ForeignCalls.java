@@ -11,8 +11,8 @@ import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
 
 /**
- * System calls through {@code java.lang.foreign}, with different linker options. The handles are
- * static and final so that the compiler can inline them.
+ * The system calls that {@link CallBench} makes through {@code java.lang.foreign}, with different
+ * linker options. The handles are static and final so that the compiler can inline them.
  */
 final class ForeignCalls {
     private static final Linker LINKER = Linker.nativeLinker();

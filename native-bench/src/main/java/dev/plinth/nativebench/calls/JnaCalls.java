@@ -5,8 +5,9 @@ import com.sun.jna.Native;
 import com.sun.jna.Pointer;
 
 /**
- * The same calls through JNA: with an interface, whose calls go through a proxy, and with direct
- * mapping, where JNA binds native methods. JNA finds the functions by their names in the C library.
+ * The system calls that {@link CallBench} makes through JNA: with an interface, whose calls go
+ * through a proxy, and with direct mapping, where JNA binds native methods. JNA finds the functions
+ * by their names in the C library.
  */
 final class JnaCalls {
     /** The C library with interface mapping. */

@@ -21,7 +21,8 @@ import java.util.function.ToDoubleBiFunction;
 import org.HdrHistogram.Histogram;
 
 /**
- * Runs a measurement.
+ * Runs the measurement of {@code plinth disk bench}: how long durable writes take with each write
+ * method ({@link WritePath}) under each load ({@link DiskLoad}).
  *
  * <p>For each load, all write methods take turns in slices of about 40 ms, in a random order that
  * changes each round, until the load's share of the time is over. Disturbances from outside last

@@ -15,9 +15,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files to write to, in a temporary directory. There is one file per kind of content, so direct
- * and buffered writes never go to the same file. Only the thread of the benchmark uses this class;
- * writers get the open files.
+ * The files that {@link Bench} writes to, in a temporary directory. There is one file per kind of
+ * content, so direct and buffered writes never go to the same file. Only the thread of the
+ * benchmark uses this class; writers get the open files.
  */
 final class BenchFiles implements AutoCloseable {
     private static final int PIECE_BYTES = 1 << 20;

@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What to measure.
+ * The settings of {@code plinth disk bench}.
  *
  * @param directory future directory of the log; the benchmark creates its files in a new directory
  *     below it
@@ -14,7 +14,9 @@ import java.util.List;
  * @param sizes bytes per write
  * @param depths numbers of concurrent writers
  * @param interferences kinds of second writer
+ * @param paths the write methods to compare
  * @param fileBytes size of each of the four files
+ * @param seed for the order of the methods, and the bytes to write
  */
 public record BenchOptions(
         Path directory,

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The result of a measurement.
+ * The result of {@code plinth disk bench}, from which the reports and the verdict are made.
  *
  * @param startedWallMillis time of the start
  * @param machine processor and Java, in one line

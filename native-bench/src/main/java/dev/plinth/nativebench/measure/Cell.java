@@ -4,7 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.HdrHistogram.Histogram;
 
-/** The measurements of one write method under one load. Only one thread writes. */
+/**
+ * The latencies that the disk benchmark has measured for one write method under one load: one cell
+ * in the matrix of methods and loads. Only one thread writes.
+ */
 public final class Cell {
     /** Longer latencies count as this. */
     static final long LATENCY_NANOS_MAX = 60_000_000_000L;
@@ -13,7 +16,7 @@ public final class Cell {
     private static final int SIGNIFICANT_DIGITS = 3;
 
     /**
-     * A slice of the run.
+     * The figures of one slice, which is a period of about 40 ms in which only this method writes.
      *
      * @param atNanos start of the slice, relative to the start of the run
      * @param medianNanos median latency of its writes

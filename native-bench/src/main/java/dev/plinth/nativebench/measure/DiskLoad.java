@@ -1,7 +1,7 @@
 package dev.plinth.nativebench.measure;
 
 /**
- * A load under which all write methods are measured.
+ * A load under which the disk benchmark measures all write methods.
  *
  * @param sizeBytes bytes per write, a multiple of 512
  * @param depth number of concurrent writers to the same file, each waiting for its own write

@@ -1,6 +1,6 @@
 package dev.plinth.nativebench.measure;
 
-/** What a second writer does during the measurement. */
+/** What a second writer does to the disk while the benchmark measures the writes of a log. */
 public enum Interference {
     NONE("none", "no second writer"),
     DATABASE("database", "16 random 4 KiB pages + fdatasync in another file every 5 ms"),

@@ -11,8 +11,8 @@ import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 
 /**
- * A raw file descriptor for the native loop. The product's file class does not expose its
- * descriptors.
+ * A raw file descriptor for the system calls of {@link NativeLoop}. The product's file class does
+ * not expose its descriptors.
  */
 public final class NativeFile implements AutoCloseable {
     public static final int O_RDWR = 2;

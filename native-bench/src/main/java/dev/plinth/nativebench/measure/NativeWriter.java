@@ -10,7 +10,10 @@ import java.nio.file.Path;
 import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the direct file with the native loop, a few dozen calls at a time. */
+/**
+ * The write method {@code native-loop} of the disk benchmark. It makes direct, durable writes from
+ * machine code ({@link NativeLoop}), a few dozen at a time, to show their latency without Java.
+ */
 final class NativeWriter implements AutoCloseable {
     private static final int BATCH_MAX = 64;
 

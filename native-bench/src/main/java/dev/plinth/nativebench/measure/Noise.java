@@ -5,7 +5,9 @@ import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import java.lang.foreign.MemorySegment;
 import java.util.SplittableRandom;
 
-/** Random bytes, which no device can compress or detect as zeros. */
+/**
+ * Fills the benchmark's buffers with random bytes, which no device can compress or detect as zeros.
+ */
 final class Noise {
     private Noise() {}
 

@@ -7,8 +7,8 @@ import java.lang.foreign.MemorySegment;
 import org.HdrHistogram.Histogram;
 
 /**
- * Writes during a slice and records the latency of each write. Reading the clock adds about 50 ns
- * to each latency.
+ * Writes to a file with one method of the disk benchmark ({@link WritePath}), and records the
+ * latency of each write. Reading the clock adds about 50 ns to each latency.
  */
 final class PathWriter {
     private final Clock clock;
@@ -25,7 +25,7 @@ final class PathWriter {
 
     /**
      * Writes until the deadline or the end of the file. If the file has room, it writes at least
-     * once.
+     * once. Returns the clock's time after the last write.
      */
     long run(MemorySegment bytes, long deadlineNanos, Histogram latency) throws IOException {
         int size = (int) bytes.byteSize();

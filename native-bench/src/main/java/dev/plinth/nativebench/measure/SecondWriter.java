@@ -14,7 +14,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** Writes to the same disk on its own thread, from construction to close. */
+/**
+ * Disturbs the disk benchmark with the writes of an {@link Interference}, as another program would.
+ * It writes on its own thread, from construction until it is closed.
+ */
 final class SecondWriter implements AutoCloseable {
     private static final int PAGE_BYTES = 4096;
     private static final int PAGES_PER_COMMIT = 16;

@@ -3,8 +3,8 @@ package dev.plinth.nativebench.measure;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Determines the position of each write. Writes follow each other through the file, and start again
- * at the beginning if the method overwrites. Thread-safe.
+ * Chooses the file position of each write of the disk benchmark. Writes follow each other through
+ * the file, and start again at the beginning if the method overwrites. Thread-safe.
  */
 final class WriteCursor {
     private final WritePath.Content content;

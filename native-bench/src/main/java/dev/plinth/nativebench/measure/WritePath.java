@@ -1,6 +1,9 @@
 package dev.plinth.nativebench.measure;
 
-/** The write methods to compare. */
+/**
+ * The ways of writing to a log that {@code plinth disk bench} compares. The reports call them
+ * methods or paths.
+ */
 public enum WritePath {
     DIRECT_DSYNC(
             "direct-dsync",
@@ -83,6 +86,7 @@ public enum WritePath {
         return method;
     }
 
+    /** Who writes in this way, or why the method is measured. */
     public String role() {
         return role;
     }

@@ -14,8 +14,9 @@ import java.util.concurrent.Future;
 import org.HdrHistogram.Histogram;
 
 /**
- * Concurrent writer threads. They wait for each other before a slice starts, so that its time does
- * not include waking up. Only one thread may call this class.
+ * The threads with which the disk benchmark measures loads of several concurrent writers. They wait
+ * for each other before each measured period (slice), so that its time does not include their
+ * waking up. Only one thread may call this class.
  */
 final class WriterTeam implements AutoCloseable {
     private final Clock clock;

@@ -10,7 +10,10 @@ import java.util.Locale;
 import java.util.Map;
 import org.HdrHistogram.HistogramIterationValue;
 
-/** Writes a measurement as JSON, with all times in nanoseconds and with the histograms. */
+/**
+ * Writes the result of {@code plinth disk bench} as JSON, with all times in nanoseconds and with
+ * the histograms.
+ */
 public final class BenchJson {
     private BenchJson() {}
 

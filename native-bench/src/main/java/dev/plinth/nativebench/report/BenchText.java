@@ -5,7 +5,7 @@ import dev.plinth.nativebench.measure.Cell;
 import dev.plinth.nativebench.measure.DiskLoad;
 import java.util.Locale;
 
-/** Formats a measurement for the terminal. */
+/** Formats the result of {@code plinth disk bench} for the terminal. */
 public final class BenchText {
     static final double[] PERCENTILES = {50, 99, 99.9, 99.99};
 

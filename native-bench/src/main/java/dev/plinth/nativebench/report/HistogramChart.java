@@ -7,8 +7,9 @@ import java.util.Optional;
 import org.HdrHistogram.HistogramIterationValue;
 
 /**
- * A histogram of latencies. The columns show the share of all writes on a logarithmic axis. A line
- * shows the same method with a second writer.
+ * Draws the latencies of one write method as a histogram, for the {@link HtmlReport}. The columns
+ * show the share of all writes on a logarithmic axis. A line shows the same method with a second
+ * writer.
  */
 final class HistogramChart {
     private static final int TOP = 18;

@@ -23,10 +23,10 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * A measurement as a self-contained HTML file without scripts. It follows the reader's light or
- * dark theme. The order follows the reader's questions: Is the disk good? How do the write methods
- * compare? How much do single writes vary, and when? Then come all figures, the storage below, and
- * how to read the report.
+ * Writes the result of {@code plinth disk bench} as a self-contained HTML file without scripts. It
+ * follows the reader's light or dark theme. The order follows the reader's questions: Is the disk
+ * good? How do the write methods compare? How much do single writes vary, and when? Then come all
+ * figures, the storage below, and how to read the report.
  */
 public final class HtmlReport {
     private final BenchResult result;

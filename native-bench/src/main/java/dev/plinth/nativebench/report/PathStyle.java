@@ -2,7 +2,10 @@ package dev.plinth.nativebench.report;
 
 import dev.plinth.nativebench.measure.WritePath;
 
-/** The style of a write method. Plinth and etcd have their own colours, the others are grey. */
+/**
+ * Chooses the CSS class of a write method in the {@link HtmlReport}. Plinth and etcd have their own
+ * colours, the others are grey.
+ */
 final class PathStyle {
     private PathStyle() {}
 

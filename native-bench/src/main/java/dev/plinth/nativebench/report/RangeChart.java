@@ -6,8 +6,8 @@ import dev.plinth.report.Svg;
 import java.util.List;
 
 /**
- * Compares the write methods under one load. Each row has a dot at the median, a bar up to the 99th
- * percentile, and a thin line up to the 99.9th.
+ * Draws the chart of the {@link HtmlReport} that compares the write methods under one load. Each
+ * row has a dot at the median, a bar up to the 99th percentile, and a thin line up to the 99.9th.
  */
 final class RangeChart {
     private static final int ROW = 46;

@@ -2,7 +2,10 @@ package dev.plinth.nativebench.report;
 
 import java.util.Locale;
 
-/** Formats figures with a unit, times with three significant digits. */
+/**
+ * Formats times, sizes and rates for the reports of the disk benchmark. Times get three significant
+ * digits.
+ */
 final class Units {
     private Units() {}
 

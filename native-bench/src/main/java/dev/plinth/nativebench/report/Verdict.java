@@ -12,7 +12,7 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * The assessment of a disk for a member's log.
+ * The conclusion of {@code plinth disk bench}: how well a disk suits a member's log.
  *
  * @param judged figures of the write method that Plinth would use here; empty if none was measured
  * @param reason the figures that determined the grade, and a recommendation
