@@ -167,7 +167,12 @@ public final class Bootstrap {
         }
     }
 
-    /** Only a restart can force a new cluster, and extensions must not do so on their own. */
+    /**
+     * Returns the settings for this start. {@code --force-new-cluster} has an effect only on a
+     * restart.
+     *
+     * @param isAlone whether an extension's plan asks for the same as that flag
+     */
     static ServerConfig settings(ServerConfig flags, boolean isAlone, boolean isRestart) {
         if (!isRestart) {
             return flags.withoutForcedCluster();
@@ -189,6 +194,7 @@ public final class Bootstrap {
         return new PeerPort(config, sockets, ports, security, metrics, clock, log);
     }
 
+    /** Finds the members of the cluster that a member without a log founds or joins. */
     private ClusterPlan plan(PeerPort peerPort) throws StartException {
         peerPort.turnAway();
         RemoteCluster remote = new RemoteCluster(new PeerHttp(peerPort.dialer()));
@@ -243,7 +249,8 @@ public final class Bootstrap {
                     memberContext.dir().root().toString());
         }
         // To open the store, all keys were sorted. That has left garbage in the old generation,
-        // which otherwise would not be collected for a long time. A hand-over has saved the index.
+        // which otherwise would not be collected for a long time. After a take-over there is no
+        // such garbage, because the old process has saved the key index.
         if (inherited == null) {
             System.gc();
         }
@@ -271,7 +278,8 @@ public final class Bootstrap {
         @Override
         public Listening listen(List<ListenUrl> urls, PeerRouter.Endpoint endpoint)
                 throws StartException {
-            // A repair or an admission can take long, so clients should try another member.
+            // An extension may wait long for a repair, or until the cluster adds this member, so
+            // clients should try another member.
             ports.client().forEach(BoundPorts.Port::turnAway);
             ports.clientHttp().forEach(BoundPorts.Port::turnAway);
             return port.listenMeanwhile(urls, endpoint);

@@ -38,7 +38,7 @@ final class BoundPorts implements AutoCloseable {
         clientHttp = urls.clientHttp().stream().map(url -> new Port(url, false)).toList();
     }
 
-    /** Has these sockets, and those that the member opens later. */
+    /** The table of all listening sockets: these, and those that the member opens later. */
     SocketTable table() {
         return table;
     }
@@ -74,8 +74,11 @@ final class BoundPorts implements AutoCloseable {
     }
 
     /**
-     * Binding replaces the socket's file. A member that is started twice by mistake must fail on
-     * the lock of its data directory before it takes the file away from the running one.
+     * Whether a Unix socket must be bound only after the data directory is created and locked. That
+     * is so if its file belongs in a data directory that does not exist yet, or if another process
+     * listens on it. Binding replaces the socket's file. A member that is started twice by mistake
+     * must fail on the lock of its data directory before it takes the file away from the running
+     * one.
      */
     private static boolean waitsFor(Path dataDir, Path file) {
         if (!Files.exists(file)) {
@@ -112,7 +115,7 @@ final class BoundPorts implements AutoCloseable {
             return url;
         }
 
-        /** Binds the socket if that has not happened yet. */
+        /** Returns the socket, and binds it first if that has not happened yet. */
         synchronized ListeningSocket socket() throws StartException {
             if (socket == null) {
                 try {

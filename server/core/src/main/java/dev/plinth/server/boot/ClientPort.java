@@ -58,7 +58,8 @@ import org.jspecify.annotations.Nullable;
 final class ClientPort implements ClientPorts, AutoCloseable {
 
     /**
-     * How long watches, and responses on their way, may continue once a stop has waited for calls.
+     * When the member stops, it first waits for the running calls. Watches, and responses that are
+     * still being sent, then get this much more time.
      */
     private static final long GRACE_NANOS = 500_000_000L;
 
@@ -247,7 +248,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         }
     }
 
-    /** Skips those that accept already. */
+    /** Starts the listeners of the configured client URLs, except for those that run already. */
     private void listenOnOwnPorts(MemoryBudget memory) throws StartException {
         boolean servesHttp = ports.clientHttp().isEmpty();
         for (; ownListeners < ports.client().size(); ownListeners++) {
@@ -271,9 +272,9 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     }
 
     /**
-     * Serves a gRPC client that has connected to the peer port without TLS, as etcd 3.5 does. Null
-     * before clients are served, and if a client port has TLS, which this would get around. This
-     * does not block.
+     * Returns the setup that serves a gRPC client which has connected to the peer port without TLS,
+     * as etcd 3.5 does. Returns null before clients are served. It also returns null if a client
+     * port has TLS, because the client would get around that. This does not block.
      */
     ListeningSocket.@Nullable Setup forPeerPort() {
         ClientListener listener = ownListener;
@@ -335,8 +336,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     }
 
     /**
-     * Binds without the lock. Each bind waits for an event loop, and {@link #serve} must not wait
-     * for the ports of hundreds of keyspaces.
+     * Opens one more port. It binds without holding this object's lock. Each bind waits for an
+     * event loop, and {@link #serve} must not wait for the ports of hundreds of keyspaces.
      */
     @Override
     public AutoCloseable listen(ListenUrl url, Router chooser, MemoryBudget memory)
@@ -376,7 +377,10 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         return listener;
     }
 
-    /** Binding would not always tell: ports may be shared, and those for metrics open later. */
+    /**
+     * Checks the port against the flags, because binding would not reveal every conflict: ports may
+     * be shared, and those for metrics open later.
+     */
     @Override
     public @Nullable String portObstacle(int port) {
         ServerConfig.Listeners own = config.listeners();
@@ -460,7 +464,10 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         lookups.shutdownNow();
     }
 
-    /** New connections wait in the kernel for the next process. */
+    /**
+     * Ends the clients' connections for a take-over. The listening sockets stay open, so new
+     * connections wait in the kernel for the next process.
+     */
     private void handOver(List<ClientListener> open, List<HttpListener> openHttp) {
         ports.table().stopAccepting();
         transport.awaitAccepted();

@@ -41,13 +41,18 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
-/** The second half of a {@link MemberAssembly}: its loops run, and its services exist. */
+/**
+ * A member whose loops run and whose services exist, but which listens on no port. {@link
+ * MemberAssembly#connect} creates it. The caller then starts its timers and serves it to clients
+ * and peers.
+ */
 public final class ConnectedMember {
     /**
      * The way to the other members.
      *
      * @param dialer for all requests besides raft's messages
-     * @param fitToLead as {@link dev.plinth.server.boot.extension.MemberExtension#fitToLead}
+     * @param fitToLead finds the members that may become the next leader; see {@link
+     *     dev.plinth.server.boot.extension.MemberExtension#fitToLead}
      */
     public record Peers(
             PeerTransport transport,
@@ -150,14 +155,15 @@ public final class ConnectedMember {
     }
 
     /**
-     * Has the clients' calls scheduled as those of a keyspace. Call this before they are served.
+     * Puts this store's calls under the process's fair scheduler, with the name of the keyspace, or
+     * {@link Fairness#MAIN} for the main store. Call this before they are served.
      */
     public void share(Fairness fairness, String keyspace, RunningParts running) {
         services = services.sharing(fairness, keyspace);
         running.onClose("share", services.scheduler());
     }
 
-    /** Changes the membership, whatever clients may do. */
+    /** The calls that change the membership, without the limits that apply to clients. */
     public ClusterCalls members() {
         return members;
     }

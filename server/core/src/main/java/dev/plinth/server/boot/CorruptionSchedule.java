@@ -138,9 +138,12 @@ final class CorruptionSchedule {
     }
 
     /**
-     * A check never runs twice at the same time, but it does not wait for the other one. A store
-     * that may quiesce seldom checks the same state again, because a check wakes all its members.
-     * It must do so at times, since a member may have been away, or its files may have changed.
+     * Runs a check periodically while this member is the leader. A check never runs twice at the
+     * same time, but it does not wait for the other kind of check.
+     *
+     * <p>A check wakes all members of a quiescent keyspace. So a store that may quiesce repeats a
+     * check of the same applied index only every few hours. It must repeat it at times, since a
+     * member may have been away, or its files may have changed.
      */
     private void schedule(Timers timers, long intervalNanos, Check check, Executor background) {
         AtomicBoolean isRunning = new AtomicBoolean();
@@ -172,7 +175,8 @@ final class CorruptionSchedule {
             // The member is stopping.
             Thread.currentThread().interrupt();
         } catch (DatabaseException.NotOpen _) {
-            // The same, during a hash, which an interrupt does not end.
+            // The member is stopping too. An interrupt does not end a hash, so the hash meets the
+            // closed database.
         } catch (MvccException | DatabaseException.Corrupted e) {
             log.warn("corruption check failed", "error", String.valueOf(e.getMessage()));
         } finally {

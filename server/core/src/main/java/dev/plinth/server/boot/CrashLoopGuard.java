@@ -86,7 +86,10 @@ final class CrashLoopGuard {
         }
     }
 
-    /** Whether the last start has met this damage too. Notes it for the next one. */
+    /**
+     * Whether the last start has met this damage too. If not, records the damage for the next
+     * start.
+     */
     private boolean isRepeated(String damage) {
         try {
             if (mark.isSet() && mark.text().equals(damage.strip())) {
@@ -95,7 +98,8 @@ final class CrashLoopGuard {
             mark.set(damage);
             return false;
         } catch (IOException _) {
-            // Every start would take itself for the first one.
+            // Without the mark file, no start would know that it is a repeated one, and the process
+            // would crash in a loop.
             return true;
         }
     }
@@ -108,6 +112,7 @@ final class CrashLoopGuard {
         }
     }
 
+    /** Waits for this long, and meanwhile responds only to probes on the HTTP ports. */
     private void respondFor(long nanos) throws StartException {
         try (RunningParts parts = new RunningParts(log)) {
             SocketLoops sockets =

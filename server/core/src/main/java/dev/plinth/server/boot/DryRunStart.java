@@ -30,9 +30,9 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Starts and restarts a whole member that has no ports, and whose files are in memory. The first
- * start in a process spends most of its time on loading classes, and clients wait for the start of
- * a take-over.
+ * Starts and restarts a whole member that has no ports, and whose files are in memory. A new
+ * process does this before it takes over from an old one. The first start in a process spends most
+ * of its time on loading classes, and clients would otherwise wait for that during the take-over.
  */
 final class DryRunStart {
     private static final int STARTS = 2;
@@ -47,7 +47,7 @@ final class DryRunStart {
 
     private DryRunStart() {}
 
-    /** A failure only makes the take-over slower. */
+    /** Runs both starts. A failure is only logged, because it merely makes the take-over slower. */
     static void run(Clock clock, Log log) {
         try (MemoryDisk disk = new MemoryDisk()) {
             List<String> flags = List.of("--data-dir=/rehearsal");

@@ -109,7 +109,7 @@ public final class EmbeddedMember implements AutoCloseable {
                         onEnd.accept(End.FAILED);
                     }
                 };
-        // Only a standalone server speaks for its process, so this tells systemd nothing.
+        // An embedded member does not notify systemd, because the process belongs to the program.
         Lifecycle lifecycle = new Lifecycle(log, fail, _ -> {});
         RunningParts parts =
                 new Bootstrap(
@@ -146,7 +146,11 @@ public final class EmbeddedMember implements AutoCloseable {
         }
     }
 
-    /** After a failure, nothing more may be written, so the program decides when to close. */
+    /**
+     * Closes a member that has stopped by itself, and tells the program. A member that has already
+     * failed is left open: nothing more may be written then, so the program decides when to close
+     * it.
+     */
     private void closeItself(int code, AtomicBoolean hasEnded, Consumer<End> onEnd) {
         boolean isFirst = !isClosing && hasEnded.compareAndSet(false, true);
         try {

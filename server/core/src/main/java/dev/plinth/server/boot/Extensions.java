@@ -31,7 +31,10 @@ final class Extensions implements MemberExtension {
     }
 
     /**
-     * @param environment as for {@link ExtensionProvider#create}
+     * Creates the extensions that the flags ask for.
+     *
+     * @param environment the variables of the process; null for a member inside another program
+     * @throws ConfigException if a flag needs a module that is not on the class path
      */
     static Extensions load(
             ServerConfig config, @Nullable Map<String, String> environment, Clock clock, Log log)
@@ -55,7 +58,10 @@ final class Extensions implements MemberExtension {
         return new Extensions(all);
     }
 
-    /** The core parses the flags of extensions, and must not ignore one whose module is missing. */
+    /**
+     * Throws if a flag needs a missing module. The core parses the flags of extensions, and must
+     * not ignore one whose module is missing.
+     */
     private static void require(boolean isAsked, String flag, String module, List<String> present)
             throws ConfigException {
         if (isAsked && !present.contains(module)) {
@@ -63,7 +69,7 @@ final class Extensions implements MemberExtension {
         }
     }
 
-    /** The first plan counts. */
+    /** Returns the plan of the first extension that has one, or else the plan for a usual start. */
     @Override
     public StartPlan plan(StartingMember member) throws StartException {
         for (MemberExtension each : all) {

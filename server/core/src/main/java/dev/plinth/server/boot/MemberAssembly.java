@@ -23,8 +23,8 @@ import java.util.function.UnaryOperator;
 
 /**
  * Assembles a member from its opened files, on the threads and with the peers that it is given. It
- * has no sockets, so it serves for the member of a process and for each replica of a keyspace. This
- * is the first half, in which nothing runs yet; {@link ConnectedMember} is the second.
+ * has no sockets, so it serves for the member of a process and for each replica of a keyspace.
+ * Nothing runs until {@link #connect} starts the loops and returns a {@link ConnectedMember}.
  */
 public final class MemberAssembly {
     final MemberContext context;
@@ -63,7 +63,8 @@ public final class MemberAssembly {
                         passwords,
                         threads.transfers(),
                         removal);
-        // Raft deletes entries that it no longer needs. The other parts would keep all of them.
+        // Only raft may refer to the entries that were read at the start. It drops those that it no
+        // longer needs, but the other parts would keep all of them in memory.
         engine = opened.withoutEntries();
         files = OpenedMember.of(context, engine, core, parts);
     }
@@ -85,7 +86,8 @@ public final class MemberAssembly {
      * ConnectedMember#timers}, and calls {@link Consensus#begin}.
      *
      * @param forClients limits what clients can do to the membership
-     * @param startAgain runs when only a new start can install a leader's snapshot over damage
+     * @param startAgain restarts the member. It runs if the database is so damaged that only a new
+     *     start can install a leader's snapshot
      */
     public ConnectedMember connect(
             ConnectedMember.Peers peers,

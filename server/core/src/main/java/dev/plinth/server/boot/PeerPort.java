@@ -78,7 +78,10 @@ final class PeerPort {
 
     private final PeerTimeouts timeouts;
 
-    /** All dialers share it, so that each knows the ways that the others have found. */
+    /**
+     * Opens outgoing connections. All dialers share it, so that each knows which peers the others
+     * have reached only without the proxy.
+     */
     private final Connector connector;
 
     private volatile Supplier<ListeningSocket.@Nullable Setup> clients = () -> null;
@@ -117,8 +120,8 @@ final class PeerPort {
     }
 
     /**
-     * The first advertised peer URL with an IP address that other machines can reach; null if there
-     * is none.
+     * The address of the first advertised peer URL with an IP address that other machines can
+     * reach; null if there is none.
      */
     static @Nullable InetAddress ownAddress(List<ListenUrl> advertised, Log log) {
         for (ListenUrl url : advertised) {
@@ -139,7 +142,10 @@ final class PeerPort {
         return null;
     }
 
-    /** Only logs if a timeout is too short: {@link PeerTimeouts} then corrects it. */
+    /**
+     * Returns the timeout unchanged, and logs a line if it is too short. {@link PeerTimeouts}
+     * raises it to the minimum.
+     */
     private long timeoutNanos(String flag, long nanos) {
         if (nanos < PeerTimeouts.NANOS_MIN) {
             log.info(
@@ -166,7 +172,8 @@ final class PeerPort {
                                 : NioDomainSocketChannel.class,
                         (int) Math.min(Integer.MAX_VALUE, connectMillis),
                         source);
-        // etcd would give up. But variables that are meant for a backup must not split a cluster.
+        // If the proxy in the environment fails, the connector tries the peer directly. etcd would
+        // give up, but proxy variables that are meant for the backup must not split a cluster.
         return new Connector(
                 RouteResolver.of(System.getenv()),
                 types,
@@ -176,8 +183,8 @@ final class PeerPort {
     /**
      * Creates the transport. It does not know any other members yet.
      *
-     * @param version what the member runs as at its start. Every version reads every encoding, so
-     *     the transport need not follow an upgrade
+     * @param version the version of etcd that the member acts as at its start. Every version reads
+     *     every encoding, so the transport need not follow an upgrade
      * @param transfers runs the transfers of snapshots, in both directions
      */
     NettyPeerTransport transport(
@@ -215,7 +222,10 @@ final class PeerPort {
         return self == null ? ListenUrl.texts(config.cluster().advertisePeer()) : self.peerUrls();
     }
 
-    /** Sets who decides on each gRPC client that connects without TLS; null refuses it. */
+    /**
+     * Sets what serves the gRPC clients that connect to the peer port without TLS. The supplier is
+     * asked for each connection, and refuses it by returning null.
+     */
     void serveClientsWith(Supplier<ListeningSocket.@Nullable Setup> decision) {
         clients = decision;
     }
@@ -292,7 +302,10 @@ final class PeerPort {
         }
     }
 
-    /** Serves these URLs while there is no member yet, until the result is closed. */
+    /**
+     * Lets an extension's endpoint serve these URLs while there is no member yet, until the result
+     * is closed.
+     */
     StartingMember.Listening listenMeanwhile(List<ListenUrl> urls, PeerRouter.Endpoint endpoint)
             throws StartException {
         PeerRequests requests =

@@ -175,6 +175,7 @@ final class PeriodicTasks {
         return null;
     }
 
+    /** Returns a function that asks another member for its server version. */
     private MemberVersionPoller.Ask releases() {
         long timeoutNanos = config.raft().requestTimeoutNanos();
         return other -> {

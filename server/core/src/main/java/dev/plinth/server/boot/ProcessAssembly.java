@@ -69,15 +69,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Starts the member of a process: gives a {@link MemberAssembly} its threads and sockets, and adds
- * what concerns the whole process, and the {@link Extensions}. Adds every part that must be stopped
- * to the {@link RunningParts} as soon as it runs.
+ * Starts the main store's member. It gives a {@link MemberAssembly} its threads and sockets, and
+ * attaches the {@link Extensions}. It also starts the parts that a process has only once, such as
+ * the client ports and the process's metrics. Adds every part that must be stopped to the {@link
+ * RunningParts} as soon as it runs.
  */
 final class ProcessAssembly {
     /** How often to look for requests that have waited too long. */
     private static final long EXPIRY_SECONDS = 1;
 
-    /** How long an inherited socket waits for its listener. */
+    /** A socket that was inherited in a take-over is closed if no listener uses it by then. */
     private static final long UNCLAIMED_SECONDS = 30;
 
     private final MemberContext context;
@@ -219,7 +220,7 @@ final class ProcessAssembly {
             extensions.announced();
             warmUp.then(() -> ready(root, clients, services, watchdog));
         });
-        // The heap and the compilers serve the keyspaces too.
+        // The operations of keyspaces count too, because they use the same heap and compilers.
         LongSupplier operations =
                 () -> core.recorder().operations().count() + extensions.operations();
         OldGenerationMonitor.ofProcess(operations)
@@ -299,7 +300,10 @@ final class ProcessAssembly {
                 metrics);
     }
 
-    /** In a container, the JDK measures against its limit. */
+    /**
+     * The CPU load from 0 to 1, or a negative number if it is unknown. In a container, the JDK
+     * measures it against the container's limit.
+     */
     private static double machineLoad() {
         try {
             return ((OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean())
@@ -366,6 +370,7 @@ final class ProcessAssembly {
         lifecycle.end(0);
     }
 
+    /** Begins to serve clients, or stops the member if that fails. */
     private void ready(
             RootUserBootstrap root,
             ClientPort clients,

@@ -46,9 +46,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
 
 /**
- * Assembles a member for the warm-up. A request meets the same classes as in {@link
- * ProcessAssembly}, because code that is compiled for others would be thrown away. It has no
- * extensions, and leaves the process alone.
+ * Assembles a scratch member: a temporary member with files in memory, to which the warm-up sends
+ * its calls. A request must meet the same classes as in {@link ProcessAssembly}, because the JVM
+ * discards code that it has compiled for other classes. A scratch member has no extensions, and
+ * changes nothing that belongs to the whole process.
  */
 final class ScratchMember {
     private final ServerConfig config;
@@ -114,7 +115,8 @@ final class ScratchMember {
                                 new LogMetrics(metrics),
                                 host.log())
                         .open(dir, new NewCluster(config).founded(), host.parts());
-        // Agreeing on it would take a few turns of a timer.
+        // The cluster version is set directly, because agreeing on it would take a few turns of a
+        // timer.
         engine.membership().setClusterVersion(config.compat().minor().concat(".0"), false);
         MemberContext context =
                 new MemberContext(config, dir, host.disk(), host.clock(), metrics, host.log());

@@ -60,14 +60,15 @@ final class ServerProcess {
         this.environment = environment;
     }
 
-    /** Returns the exit code. */
+    /** Runs a member until it ends, and returns the exit code. */
     static int runMember(List<String> arguments) {
         ServerProcess process = new ServerProcess(System.getenv());
         int code = FAILED;
         try {
             code = process.run(arguments);
         } catch (RuntimeException | Error e) {
-            // The JVM would print it into a queue that nobody drains.
+            // The JVM would print an uncaught exception to standard error. That is a queue by now,
+            // which nobody would drain before the exit.
             process.log.error("bootstrap failed", e);
         }
         ProcessExit.beforeExit(process.log, code);
@@ -131,8 +132,8 @@ final class ServerProcess {
     }
 
     /**
-     * If there is a configuration file, flags and environment variables are ignored. Otherwise, a
-     * variable applies if its flag is not set.
+     * Builds the configuration. If there is a configuration file, flags and environment variables
+     * are ignored. Otherwise, a variable applies if its flag is not set.
      */
     private ServerConfig conclude(FlagValues values) throws ConfigException, IOException {
         String file = values.configFile(environment);
@@ -174,6 +175,9 @@ final class ServerProcess {
         return config;
     }
 
+    /**
+     * Starts the member, and again whenever it stops in order to restart. Returns the exit code.
+     */
     private int serve(
             ServerConfig config,
             Extensions extensions,
@@ -240,7 +244,10 @@ final class ServerProcess {
         }
     }
 
-    /** The message of a failed start often quotes the setting that it refuses. */
+    /**
+     * Returns the message without secrets. The message of a failed start often quotes the setting
+     * that it refuses.
+     */
     private static String shown(Throwable failure) {
         return Secrets.inText(String.valueOf(failure.getMessage()));
     }

@@ -11,8 +11,9 @@ import dev.plinth.walio.io.LinuxDisk;
 import java.util.function.BiConsumer;
 
 /**
- * What a start depends on besides the flags.
+ * What {@link Bootstrap} needs to start a member, besides the flags.
  *
+ * @param inheritance the sockets and other state that an earlier member has left to this one
  * @param onStarted runs last in a start that succeeds
  * @param onFilesClosed runs when the member has stopped, before its last connections are closed
  */
@@ -32,7 +33,10 @@ record StartContext(
                 handOver::filesClosed);
     }
 
-    /** No other process can take over from a member inside another program. */
+    /**
+     * The context of a member inside another program. No other process can take over from such a
+     * member.
+     */
     static StartContext ofEmbedded(Log log) {
         return new StartContext(
                 new LinuxDisk(),

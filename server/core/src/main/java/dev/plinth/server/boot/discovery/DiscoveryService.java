@@ -104,7 +104,7 @@ public final class DiscoveryService {
         return String.join(",", founders.values().stream().limit(size).toList());
     }
 
-    /** Gets a token for the next requests, unless there is one. */
+    /** Gets an authentication token for the next requests, unless there is one. */
     private void authenticate(Channel calls) {
         if (settings.user().isEmpty()
                 || settings.password().isEmpty()
@@ -158,7 +158,7 @@ public final class DiscoveryService {
         return ClientCalls.blockingUnaryCall(calls, KVGrpc.getRangeMethod(), deadline(), request);
     }
 
-    /** Returns true, because a step needs a result. */
+    /** Writes a key. Always returns true, because a {@link Step} needs a result. */
     private Boolean put(Channel calls, String key, String value) {
         PutRequest request =
                 PutRequest.newBuilder().setKey(utf8(key)).setValue(utf8(value)).build();
@@ -166,6 +166,7 @@ public final class DiscoveryService {
         return true;
     }
 
+    /** Throws if enough other members have registered before this one to fill the cluster. */
     private void requirePlace(RangeResponse members, int size, String own)
             throws DiscoveryException {
         boolean isAmongFirst =

@@ -36,7 +36,10 @@ public final class DnsNameService implements NameService {
         return new DnsNameService("dns:", SearchList::ofSystem);
     }
 
-    /** Reports the first failure that is more than a missing name, because it may hide the rest. */
+    /**
+     * Tries the name with each search domain. If none has records, reports the first failure other
+     * than "no such name", because that lookup might have had the records.
+     */
     @Override
     public List<Target> services(String name) throws IOException {
         NamingException failure = null;

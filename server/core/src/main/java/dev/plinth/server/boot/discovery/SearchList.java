@@ -13,7 +13,8 @@ import java.util.List;
  * applies them to hosts, but the JDK does not apply them to SRV records.
  *
  * @param domains without a final dot
- * @param dots a name with at least this many is first tried as it is
+ * @param dots from {@code options ndots:N}: a name with at least this many dots is first tried as
+ *     it is
  */
 record SearchList(List<String> domains, int dots) {
     private static final int DOTS_MAX = 15;
@@ -31,7 +32,10 @@ record SearchList(List<String> domains, int dots) {
         }
     }
 
-    /** The last {@code search} or {@code domain} counts. Without one, the host's domain does. */
+    /**
+     * Parses the text of {@code resolv.conf}. The last {@code search} or {@code domain} line
+     * counts. Without such a line, the domain of the host's own name is used.
+     */
     static SearchList parse(String settings, String hostName) {
         List<String> domains = List.of();
         int dots = 1;

@@ -41,7 +41,10 @@ public final class DamageSetup {
         this.log = context.log();
     }
 
-    /** Creates the tasks of every member. Call this before its loops start. */
+    /**
+     * Creates the tasks that react to damage, and returns a function that adds them to the member's
+     * timers. Call this before its loops start.
+     */
     public Consumer<Timers> watch(
             Engine engine, MemberCore core, SuccessorFinder successorFinder, Runnable startAgain)
             throws StartException {

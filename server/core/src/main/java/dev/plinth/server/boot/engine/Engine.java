@@ -13,7 +13,8 @@ import dev.plinth.server.state.storage.OpenedLog;
 import java.util.List;
 
 /**
- * The opened files of a member, and their content.
+ * The storage of a member, as {@link EngineOpener} has opened it: the database, the log, and the
+ * state that was read from them.
  *
  * @param backend the database; a leader's snapshot may replace it
  * @param opener opens the database that replaces it

@@ -92,7 +92,7 @@ public final class EngineOpener {
     }
 
     /**
-     * The same, and faster after a hand-over.
+     * Opens the member's files like the method above, but faster after a take-over.
      *
      * @param closed what the process that has just closed the log says about it, if there is one
      */
@@ -243,6 +243,11 @@ public final class EngineOpener {
                 plan == null ? List.of() : plan.existing());
     }
 
+    /**
+     * Returns a version that the cluster is known to have had: the one recorded in {@link
+     * FormerVersion} for a restart, or that of the cluster which the member joins. Null if there is
+     * none.
+     */
     private @Nullable String lowestVersion(
             DataDir dir, @Nullable ClusterPlan plan, ClusterView stored) throws StartException {
         CompatVersion kept =
@@ -311,7 +316,11 @@ public final class EngineOpener {
         slot.set(openBackend(opener, dir));
     }
 
-    /** An event has its key twice, so those of a transaction that does not spill may be larger. */
+    /**
+     * Ties the memory for watch events to the budget for requests. An event contains its key twice.
+     * So the events of a transaction that is too small to spill to disk may still need twice the
+     * spill size.
+     */
     private void limitEvents(KeyValueStore store, MemoryQuota budget) {
         store.watchHub()
                 .limitEvents(
@@ -342,7 +351,10 @@ public final class EngineOpener {
                 () -> isPersisting || storesCheckpoints(clusterVersion.get()));
     }
 
-    /** Since cluster version 3.6, etcd stores them even without the gate for that. */
+    /**
+     * Since cluster version 3.6, etcd stores the checkpoints of leases in the database, even
+     * without the feature gate for that.
+     */
     private static boolean storesCheckpoints(@Nullable String clusterVersion) {
         return clusterVersion != null && Versions.compare(clusterVersion, "3.6.0") >= 0;
     }

@@ -235,7 +235,8 @@ public record MemberCore(
                 memory.isBounded()
                         ? StoreMemory.of(engine.store(), plan, MemberCore::memoryBytes, quotas)
                         : StoreMemory.unbounded(engine.store(), quotas);
-        // The totals of the process. Only a policy that limits them charges anything.
+        // These limits are shared by all stores of the process. Only a store whose policy limits
+        // these kinds of memory uses them.
         quotas.of(StoreQuotas.Kind.SETTINGS).withTotal(plan::tenantSettingBytes);
         quotas.of(StoreQuotas.Kind.TOKENS).withTotal(plan::tenantTokenBytes);
         quotas.of(StoreQuotas.Kind.CALLS).withTotal(plan::tenantCallBytes);
@@ -383,6 +384,7 @@ public record MemberCore(
         }
     }
 
+    /** How many bytes of entries may stay in memory for followers that are behind. */
     private static LongSupplier catchUpBytes(ServerConfig.Raft raft, MemoryQuota log) {
         long fixed = raft.catchUpBytes();
         if (fixed <= 0) {
@@ -395,7 +397,8 @@ public record MemberCore(
         LongSupplier most = catchUpBytes(raft, log);
         if (engine.opener().options().wal().isElastic()
                 && engine.found().log() instanceof WalEntryLog files) {
-            // This follows the load, and brings a snapshot for each segment, which releases it.
+            // The size of an elastic log's segments follows the load. With half of it as the limit,
+            // each segment gets a snapshot, after which its file can be released.
             return () -> Math.min(most.getAsLong(), files.wal().segmentBytes() / 2);
         }
         return raft.catchUpBytes() > 0

@@ -51,6 +51,7 @@ public final class MemberMetrics {
         this.metrics = metrics;
     }
 
+    /** Adds the metrics of the raft log, in memory and on disk. */
     public void log(EntryLog entryLog, DoubleSupplier memoryBytes) {
         metrics.gauge(
                 "plinth_raft_log_memory_bytes",
@@ -79,7 +80,7 @@ public final class MemberMetrics {
                 wal.writePath().path().label());
     }
 
-    /** The free space of the disks with the database and the log. */
+    /** Adds the free space of the disks with the database and the log. */
     public void disks(Path data, Path wal) {
         metrics.gauges(
                 "plinth_disk_free_bytes",
@@ -225,7 +226,7 @@ public final class MemberMetrics {
         return value ? 1 : 0;
     }
 
-    /** Adds why the store refuses calls. */
+    /** Adds a gauge for each reason for which the store may refuse valid calls. */
     public void obstacles(MemberState state) {
         metrics.gauges(
                 "plinth_server_refusing",

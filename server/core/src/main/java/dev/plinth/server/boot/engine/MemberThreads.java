@@ -7,11 +7,12 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /**
- * What runs a member's work.
+ * The threads and executors on which a member runs.
  *
  * @param passwords for bcrypt and signatures; rejects tasks if too many are waiting
  * @param transfers runs tasks that may wait for the disk or a peer for a long time
- * @param calls is asked once, just before the loops start, which pass tasks to these until they end
+ * @param calls supplies the pools for clients' calls. It is called once, just before the loops
+ *     start, so that the pools stop after the loops, which pass tasks to them
  * @param sockets the event loops, which run the raft loop's turns when they bring it work
  */
 public record MemberThreads(

@@ -32,7 +32,10 @@ public interface StorePolicy {
         return new Passwords(cost, random, threads);
     }
 
-    /** Returns the tokens that are valid in this store, from those that the flag's key signs. */
+    /**
+     * Narrows the JWTs that this store accepts. All stores of a process sign with the same key from
+     * {@code --auth-token}, so a keyspace must reject the tokens of other stores.
+     */
     default JwtTokens scope(JwtTokens tokens) {
         return tokens;
     }

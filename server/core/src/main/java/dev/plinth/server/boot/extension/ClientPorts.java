@@ -20,7 +20,9 @@ public interface ClientPorts {
     /** Completes when {@link #main} is no longer null, which may never happen. */
     CompletionStage<?> mainServed();
 
-    /** Builds the services of another store, without the paths that concern the process. */
+    /**
+     * Builds the services of another store, without the HTTP paths that concern the whole process.
+     */
     StoreServices servicesOf(StoreServices.Store store) throws StartException;
 
     /** The open connections that the member's own store serves. */
@@ -29,7 +31,7 @@ public interface ClientPorts {
     /**
      * Lets a router decide on all further connections of the member's client ports.
      *
-     * @return the open connections about which it will not be asked
+     * @return the connections that are open already, which the router does not get to see
      */
     List<Channel> routeWith(Router router);
 
@@ -39,10 +41,12 @@ public interface ClientPorts {
      */
     void listenEarly(MemoryBudget memory);
 
-    /** Gives the event loop of the members' connections only a few clients from now on. */
+    /** From now on, assigns only a few clients to the event loop that serves the other members. */
     void sparePeerLoop();
 
-    /** Lets a screen see all further requests to the metrics ports first. */
+    /**
+     * Sets a filter that gets each further request to the metrics ports before the usual handler.
+     */
     void screenMetricsWith(MetricsHttp.Screen screen);
 
     /**
@@ -60,6 +64,6 @@ public interface ClientPorts {
     /** Whether a client URL uses TLS. */
     boolean hasTls();
 
-    /** Whether the clients of such a URL must show a certificate. */
+    /** Whether the clients of a URL with TLS must show a certificate. */
     boolean verifiesCertificates();
 }

@@ -11,8 +11,8 @@ public interface KeyspaceHost {
     void every(long intervalNanos, Runnable task);
 
     /**
-     * Lets the replica serve on after it has met a damaged page, until the extension calls {@link
-     * RunningMember#startAgain}. Only for {@link MemberExtension#start}.
+     * Lets the replica continue to serve after it has met a damaged page, until the extension calls
+     * {@link RunningMember#startAgain}. Only for {@link MemberExtension#start}.
      */
     void leaveRepairToExtension();
 }

@@ -10,7 +10,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A folder below {@code lib} whose jars are on no class path. */
+/**
+ * A folder below the installation's {@code lib} whose jars are on no class path. An extension loads
+ * large libraries from there only when it needs them.
+ */
 public record LibraryFolder(Path path) {
     /** Finds the folder beside {@code lib/classpath}, where this class is. It need not exist. */
     public static LibraryFolder named(String name) throws IOException {

@@ -7,12 +7,13 @@ import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A feature that attaches to a member. The member calls these methods in their order here. A
- * process may start several members, one after the other, and they share the extension.
+ * An optional feature that attaches to a member, such as the backup or the audit log. The member
+ * calls these methods in the order in which they are declared. A process may start several members,
+ * one after the other, and they share the extension.
  */
 public interface MemberExtension {
     /**
-     * No file is open yet. This may block for as long as it takes.
+     * Called before any file is opened. This may block for as long as it takes.
      *
      * @return what the member starts as; null leaves that to its files and flags
      */
@@ -20,12 +21,16 @@ public interface MemberExtension {
         return null;
     }
 
-    /** The files are open. No entry is applied yet, and no other member has heard of this one. */
+    /**
+     * Called when the files are open. No entry is applied yet, and no other member has heard of
+     * this one.
+     */
     default void opened(OpenedMember member) throws StartException {}
 
     /**
-     * What this feature adds to one replica of a keyspace. Any thread, from {@link #opened} on. The
-     * result hears that the replica is {@linkplain #announced} only once its keyspace is active.
+     * Returns the extension that this feature adds to one replica of a keyspace. Any thread, from
+     * {@link #opened} on. The result's {@link #announced} is called only once its keyspace is
+     * active.
      *
      * @return null for nothing
      */
@@ -34,23 +39,26 @@ public interface MemberExtension {
     }
 
     /**
-     * The services exist, and no port is served yet. Parts that are added now stop after the last
-     * call has its result.
+     * Called when the services exist, and no port is served yet. Parts that are added now stop
+     * after the last call has its result.
      */
     default void attach(RunningMember member) throws StartException {}
 
-    /** The same for the member of the process, which has client ports, unlike a replica. */
+    /**
+     * Like the method above, but called for the main store, which has client ports. The replica of
+     * a keyspace has none.
+     */
     default void attach(RunningMember member, ClientPorts clients) throws StartException {
         attach(member);
     }
 
     /**
-     * The member is about to take part in its cluster. Parts that are added now stop after the
-     * client listeners, while the member can still read and write.
+     * Called when the member is about to take part in its cluster. Parts that are added now stop
+     * after the client listeners, while the member can still read and write.
      */
     default void start(RunningMember member) throws StartException {}
 
-    /** The cluster knows the member, which now begins to serve clients. Any thread. */
+    /** Called when the cluster knows the member, which now begins to serve clients. Any thread. */
     default void announced() {}
 
     /** A number that grows while clients use keys that are not in the main store. Any thread. */
@@ -59,16 +67,17 @@ public interface MemberExtension {
     }
 
     /**
-     * The member must give up its leadership. Any thread; it must not block.
+     * Called when the member must give up its leadership. Any thread; it must not block.
      *
-     * @return the members that are known to be fit for it, within a fraction of a second
+     * @return the IDs of the members that are known to be fit to lead. It must complete within a
+     *     fraction of a second
      */
     default CompletionStage<Set<Long>> fitToLead() {
         return CompletableFuture.completedStage(Set.of());
     }
 
     /**
-     * The cluster has removed the member. Any thread; it must not block.
+     * Called when the cluster has removed the member. Any thread; it must not block.
      *
      * @return whether the process should start another member instead of ending
      */
@@ -77,15 +86,15 @@ public interface MemberExtension {
     }
 
     /**
-     * The member wants to stop. All of it keeps running until this returns.
+     * Called when the member is about to stop. All its parts keep running until this returns.
      *
      * @param isSignalled false if the member stops by itself
      */
     default void stopping(boolean isSignalled) throws InterruptedException {}
 
     /**
-     * The process is about to halt after a failure, and closes no part. Any thread; it must not
-     * touch the store, and may wait only briefly.
+     * Called when the process is about to halt after a failure, and closes no part. Any thread; it
+     * must not touch the store, and may wait only briefly.
      */
     default void halting() {}
 }

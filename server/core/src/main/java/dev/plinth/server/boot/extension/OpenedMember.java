@@ -22,12 +22,12 @@ import org.jspecify.annotations.Nullable;
  * A member's open files, and the loops that work on them. It has no sockets and no threads, so the
  * simulator has one too.
  *
+ * @param around the member's configuration, data directory, disk, clock, metrics and log
  * @param backend the database; a leader's snapshot may replace it
  * @param pageDamage learns of each damaged page of the database
  * @param wal null if the log has no files
- * @param applier executes an entry. An extension may put something around it, with {@link
- *     Consensus#applyWith}
- * @param additions sets what applies the entries that change an extension's own state
+ * @param applier executes an entry. An extension may wrap it, with {@link Consensus#applyWith}
+ * @param additions registers the code that applies the entries that change an extension's own state
  * @param parts stops what is added to it, in the reverse order
  */
 public record OpenedMember(

@@ -15,7 +15,7 @@ import io.netty.util.concurrent.EventExecutor;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A member with its services and its connections to the others. */
+/** What an extension sees of a member whose services and connections to the other members exist. */
 public interface RunningMember {
     OpenedMember opened();
 
@@ -23,7 +23,9 @@ public interface RunningMember {
 
     PeerTransport transport();
 
-    /** The event loops of its sockets, if it has its own. The first one has the peers. */
+    /**
+     * The event loops of its sockets, if it has its own. The first one serves the other members.
+     */
     default Iterable<EventExecutor> sockets() {
         return List.of();
     }
@@ -39,12 +41,18 @@ public interface RunningMember {
     /** Serves a route of the peer port. Only for {@link MemberExtension#attach}. */
     void serve(PeerRoute route, PeerRouter.Endpoint endpoint);
 
-    /** Serves one of the {@link InsightCalls} to root. Only for {@link MemberExtension#attach}. */
+    /**
+     * Serves one of Plinth's own gRPC methods, the {@link InsightCalls}, to the user root. Only for
+     * {@link MemberExtension#attach}.
+     */
     void serve(
             MethodDescriptor<StringValue, StringValue> method,
             UnaryHandler.Method<StringValue> handler);
 
-    /** The same for a call with many responses. Only the main store has such calls. */
+    /**
+     * Like the method above, for a call with a stream of responses. Only the main store has such
+     * calls.
+     */
     default void serveStream(
             MethodDescriptor<StringValue, ?> method,
             ServerStreamHandler.Method<StringValue> handler) {
@@ -56,7 +64,7 @@ public interface RunningMember {
      * Runs an agent until the member stops. If it throws, the process ends, or only the replica if
      * this is one of a keyspace.
      *
-     * @return wakes the agent
+     * @return a task that wakes the agent
      */
     Runnable run(Agent agent);
 

@@ -9,7 +9,7 @@ import dev.plinth.walio.io.Disk;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A member whose files are not open yet. */
+/** What an extension sees of a member whose files are not open yet. */
 public interface StartingMember {
     /** Stops listening when closed. */
     interface Listening extends AutoCloseable {

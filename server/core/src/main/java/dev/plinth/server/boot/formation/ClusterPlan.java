@@ -7,8 +7,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a member without a log will become.
+ * The cluster that a member without a log founds or joins.
  *
+ * @param identity the IDs of this member and of the cluster
  * @param firstMembers the initial members sorted by id; empty if the member joins a cluster
  * @param existing all members of the cluster that it joins, including itself; otherwise empty
  * @param clusterVersion the version of the cluster that it joins; null if unknown

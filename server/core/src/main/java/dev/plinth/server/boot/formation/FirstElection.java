@@ -7,8 +7,9 @@ import java.util.function.IntConsumer;
 import java.util.function.IntSupplier;
 
 /**
- * Shortens the first wait for a leader to two ticks, once a newly started member is connected to
- * two others. If there is a leader, it will be heard from within that time.
+ * Shortens the first election timeout to two ticks, for {@code --initial-election-tick-advance},
+ * once a newly started member is connected to two others. If there is a leader, it will be heard
+ * from within that time.
  */
 public final class FirstElection {
     private static final long LOOK_NANOS = 50_000_000L;

@@ -34,8 +34,8 @@ public final class InitialMembers {
     }
 
     /**
-     * The settings, with the members' URLs instead of the discovery flags. May wait for the other
-     * members, however long that takes.
+     * Finds the members, and returns the settings with their URLs instead of the discovery flags.
+     * May wait for the other members, however long that takes.
      *
      * @throws StartException if the members cannot be determined
      */

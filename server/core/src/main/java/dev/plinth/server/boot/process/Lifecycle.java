@@ -25,7 +25,9 @@ public final class Lifecycle {
 
     private final Log log;
 
-    /** Null to halt the process. */
+    /**
+     * Stops an embedded member after a failure; null for a standalone server, whose process halts.
+     */
     private final @Nullable Runnable halt;
 
     private final Runnable beforeServing;
@@ -36,7 +38,10 @@ public final class Lifecycle {
     private final CompletableFuture<Void> serving = new CompletableFuture<>();
     private final CompletableFuture<Integer> stopped = new CompletableFuture<>();
 
-    /** Does nothing if the process ends without a signal. */
+    /**
+     * The shutdown hook while the member starts. It does nothing if the process ends without a
+     * signal.
+     */
     private final Thread signalAtStart = new Thread(this::endAtStart, "signal at start");
 
     private volatile Runnable beforeHalt = () -> {};
@@ -220,7 +225,7 @@ public final class Lifecycle {
         return isToStartAgain;
     }
 
-    /** Whether damaged files are the reason for that. */
+    /** Whether damaged files are the reason for the restart. */
     public boolean isForRepair() {
         return isForRepair;
     }

@@ -13,7 +13,7 @@ import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.text.GoDuration;
 import java.util.TreeSet;
 
-/** The lines with which a member starts and stops, in etcd's words and with its fields. */
+/** Writes the log lines about a member's start and stop, in etcd's words and with its fields. */
 public final class LifecycleLog {
     private final ServerConfig config;
     private final Log log;

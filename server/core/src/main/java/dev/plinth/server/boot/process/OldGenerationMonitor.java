@@ -24,7 +24,10 @@ public final class OldGenerationMonitor {
     /** How much the old generation may always grow before we collect it. */
     static final long GROWTH_BYTES_MIN = 256L << 20;
 
-    /** The same after {@link #QUIET_TURNS} turns without an operation. A warm-up may leave more. */
+    /**
+     * How much it may grow once {@link #QUIET_TURNS} turns have passed without an operation. The
+     * garbage of a warm-up may exceed this, and is then collected.
+     */
     static final long QUIET_GROWTH_BYTES_MIN = 16L << 20;
 
     static final int QUIET_TURNS = 10;
@@ -58,7 +61,7 @@ public final class OldGenerationMonitor {
         this.collection = collection;
     }
 
-    /** The watch for this JVM, if its collector needs one. */
+    /** The monitor for this JVM, if its collector needs one. */
     public static Optional<OldGenerationMonitor> ofProcess(LongSupplier operations) {
         return ManagementFactory.getMemoryPoolMXBeans().stream()
                 .filter(pool -> pool.getName().equals(SERIAL_POOL))
@@ -76,7 +79,7 @@ public final class OldGenerationMonitor {
         return collected == null ? 0 : collected.getUsed();
     }
 
-    /** Checks once. */
+    /** Checks the growth once, and collects the old generation if it is too large. */
     public void turn() {
         long alive = aliveBytes.getAsLong();
         long used = usedBytes.getAsLong();

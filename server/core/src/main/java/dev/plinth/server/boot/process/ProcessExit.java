@@ -10,7 +10,10 @@ import dev.plinth.walio.io.BlockedOutput;
 public final class ProcessExit {
     private ProcessExit() {}
 
-    /** Call this last before {@link System#exit}. It may end the process itself. */
+    /**
+     * Writes the rest of the log. Call this last before {@link System#exit}. If an output is
+     * blocked, it ends the process itself.
+     */
     public static void beforeExit(Log log, int code) {
         log.drain();
         exitIfBlocked(code);
@@ -33,7 +36,10 @@ public final class ProcessExit {
         }
     }
 
-    /** Call this last in a shutdown hook. */
+    /**
+     * Writes the rest of the log, and makes the process end by the signal. Call this last in a
+     * shutdown hook.
+     */
     static void bySignal(Log log, ShutdownSignal signal) {
         log.drain();
         signal.endProcess();

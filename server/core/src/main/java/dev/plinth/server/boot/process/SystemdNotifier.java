@@ -39,7 +39,7 @@ public final class SystemdNotifier {
         }
     }
 
-    /** The same without waiting for the receiver, whose queue may be full. */
+    /** Sends the notification without waiting for the receiver, whose queue may be full. */
     static void readyInBackground(String socket, SocketLoops sockets, Log log) {
         if (socket.isEmpty()) {
             ready(socket, sockets, log);
@@ -49,9 +49,9 @@ public final class SystemdNotifier {
     }
 
     /**
-     * Names the process whose end is that of the service.
+     * Tells systemd which process is now the main process of the service, for a take-over.
      *
-     * @param socket as for {@link #ready}
+     * @param socket the value of {@code NOTIFY_SOCKET}; if it is empty, nothing is sent
      */
     public static void setMainProcess(String socket, long pid, Log log) {
         if (socket.isEmpty()) {

@@ -7,11 +7,12 @@ import dev.plinth.walio.io.Clock;
 import java.util.concurrent.Executor;
 
 /**
- * Keeps a cold member from accepting clients while a warm voter can serve them, for {@code
- * --wait-for-warm-up}. The member votes and stores entries meanwhile.
+ * Implements {@code --wait-for-warm-up}. A member that has not finished its warm-up accepts no
+ * clients, as long as a voter that has finished its own can serve them. The member votes and stores
+ * entries meanwhile.
  */
 public final class WarmUpWait {
-    /** The time between two looks. */
+    /** The time between two checks of whether the wait is over. */
     public static final long PAUSE_MILLIS = 50;
 
     private final LocalMember member;

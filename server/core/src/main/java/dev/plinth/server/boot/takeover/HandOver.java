@@ -42,7 +42,9 @@ public final class HandOver {
     private static final Duration INDEX_LIMIT = Duration.ofMinutes(1);
     private static final Duration SNAPSHOT_LIMIT = Duration.ofSeconds(2);
 
-    /** A silent connection keeps later ones waiting. */
+    /**
+     * How long a connection may take to send its first message. Later connections wait meanwhile.
+     */
     private static final Duration HELLO_LIMIT = Duration.ofSeconds(10);
 
     /** For tests: replaces the limit of the new process's start, in milliseconds. */
@@ -54,8 +56,9 @@ public final class HandOver {
     private static final Duration END_LIMIT = Duration.ofSeconds(30);
 
     /**
-     * The end of a process takes a core for a while, which the first calls of the new one need. And
-     * slow clients can read their last responses meanwhile.
+     * How long the old process waits before it ends. Ending keeps a core busy for a while, which
+     * the first calls of the new process need. Slow clients can also read their last responses
+     * meanwhile.
      */
     private static final long LINGER_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
@@ -67,7 +70,10 @@ public final class HandOver {
     private final Clock clock;
     private final Log log;
 
-    /** Does all that may block, one connection after the other. Its thread ends when it is idle. */
+    /**
+     * Runs all work that may block, one connection after the other. Its thread ends when it is
+     * idle.
+     */
     private final ThreadPoolExecutor worker =
             new ThreadPoolExecutor(
                     0,
@@ -93,7 +99,10 @@ public final class HandOver {
         this.log = log;
     }
 
-    /** Offers the member to other processes. Call this last in its start. Returns at once. */
+    /**
+     * Begins to listen for a process that wants to take over. Call this last in the member's start.
+     * Returns at once.
+     */
     public void memberStarted(OpenedMember member, SocketLoops loops) {
         worker.execute(() -> listen(member, loops));
         member.parts().onClose("hand-over", this::stopListening);
@@ -150,6 +159,9 @@ public final class HandOver {
         }
     }
 
+    /**
+     * Runs the old process's part of the protocol in {@link TakeOverConnection}, up to the switch.
+     */
     private void converse(TakeOverConnection link, OpenedMember member) throws IOException {
         link.limitWaits(HELLO_LIMIT);
         TakeOverMessage hello = link.receive();
@@ -183,7 +195,8 @@ public final class HandOver {
             link.send(TakeOverMessage.of(TakeOverConnection.PREPARED));
             wanted = awaitSwitch(link, offered);
         } catch (EOFException e) {
-            // Unlike an earlier end, this one belongs in the log.
+            // serve() ignores an EOFException, but the end of the connection at this stage belongs
+            // in the log.
             throw new IOException(e.getMessage(), e);
         }
         if (becomesSuccessor(link, member)) {
@@ -194,8 +207,9 @@ public final class HandOver {
     }
 
     /**
-     * The user alone proves little: root in any container on the host's network can connect. The
-     * lock that {@link TakeOver} holds needs access to the directory.
+     * Whether no process holds the lock of the data directory, which {@link TakeOver} takes. That
+     * lock proves that the other process has access to the directory. Its user ID alone proves
+     * little, because root in any container on the host's network can connect.
      */
     private static boolean isUnlocked(Path dataDir) throws IOException {
         try (DiskFile directory = new LinuxDisk().open(dataDir, 0, OpenFlag.READ)) {
@@ -219,13 +233,19 @@ public final class HandOver {
         return true;
     }
 
-    /** A start may read, hash or defragment the whole database, and the disk may be slow. */
+    /**
+     * How long the new process may take to start: a minute, and another for each GiB of the
+     * database. A start may read, hash or defragment the whole database, and the disk may be slow.
+     */
     private static Duration startLimit(OpenedMember member) {
         Duration limit = Duration.ofMinutes(1 + (member.backend().get().sizeBytes() >> 30));
         return Duration.ofMillis(Long.getLong(START_LIMIT_PROPERTY, limit.toMillis()));
     }
 
-    /** Returns the sockets that it has sent, in their order. */
+    /**
+     * Describes this member to the new process, and sends it the listening sockets. Returns them in
+     * the order in which they were sent.
+     */
     private List<ListeningSocket> introduce(TakeOverConnection link, OpenedMember member)
             throws IOException {
         Map<ListeningSocket, SharedSocket> offered = sockets.all();
@@ -245,14 +265,18 @@ public final class HandOver {
         for (Map.Entry<ListeningSocket, SharedSocket> each : offered.entrySet()) {
             link.sendDescriptor(each.getValue().descriptor());
             if (!each.getKey().channel().isOpen()) {
-                // Its descriptor may have belonged to another file already.
+                // The socket was closed meanwhile, so the number that was sent may have belonged to
+                // another file already.
                 throw new IOException("the port of a keyspace has just closed");
             }
         }
         return List.copyOf(offered.keySet());
     }
 
-    /** Returns the sockets that the new process has not dropped. */
+    /**
+     * Waits for the message {@code switch}. Returns the sockets that the new process has not
+     * dropped.
+     */
     private static List<ListeningSocket> awaitSwitch(
             TakeOverConnection link, List<ListeningSocket> offered) throws IOException {
         List<ListeningSocket> wanted = new ArrayList<>(offered);
@@ -269,14 +293,16 @@ public final class HandOver {
     }
 
     /**
-     * Does now what the stop and the next start would do while clients wait. The hand-over also
-     * works if this does not finish.
+     * Saves the key index and takes a snapshot while the member still serves. Otherwise the stop
+     * and the next start would do that work while clients wait. The hand-over also works if this
+     * does not finish.
      */
     private void shortenNextStart(OpenedMember member) {
         if (member.backend().get().damage() != null) {
             return;
         }
-        // This ends with a checkpoint. The snapshot needs one too, but writes wait for that.
+        // Saving the index ends with a checkpoint. That leaves little work for the snapshot's
+        // checkpoint, for which writes have to wait.
         if (member.backend().get().indexSupport().isAvailable()) {
             var saved = member.store().compactor().saveIndexSoon().toCompletableFuture();
             var _ =
@@ -331,12 +357,14 @@ public final class HandOver {
     }
 
     /**
-     * Nobody serves meanwhile, so this kills a process that takes too long. That is as safe as any
-     * crash: the next member waits for the lock of the database before it uses a file.
+     * Waits until the new process has started, and throws if it fails. Nobody serves meanwhile, so
+     * this kills a process that takes too long. That is as safe as any crash: the next member waits
+     * for the lock of the database before it uses a file.
      */
     private void awaitStart(Successor next) throws IOException {
-        // In short steps, so that a pause of this process does not use up the limit. After one, the
-        // new process may have served for long, and its message may not have been read yet.
+        // The wait is counted in short steps, so that a pause of this process does not use up the
+        // limit. After such a pause, the new process may have been serving for a long time,
+        // although its message has not been read yet.
         next.link().limitWaits(WAIT_STEP);
         for (Duration left = next.limit(); left.isPositive(); left = left.minus(WAIT_STEP)) {
             try {
@@ -360,7 +388,10 @@ public final class HandOver {
         next.link().receive().require(TakeOverConnection.STARTED);
     }
 
-    /** A write path that a flag has set must not outlast that flag. */
+    /**
+     * The way of writing the log that this member has chosen by measuring, which saves the new
+     * process that work. Null if a flag has set it, because the new process may not have that flag.
+     */
     private static @Nullable WritePath measuredPath(OpenedMember member) {
         ServerConfig.Storage flags = member.around().config().storage();
         WriteAheadLog wal = member.wal();

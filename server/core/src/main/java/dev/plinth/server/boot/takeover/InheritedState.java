@@ -7,21 +7,28 @@ import dev.plinth.walio.WritePath;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What a member gets from the one before it on its data directory, which may still be stopping. */
+/**
+ * What a starting member inherits from the previous member on its data directory, which may still
+ * be stopping.
+ *
+ * @param sockets the listening sockets that stay open
+ * @param release waits until the previous member has closed its files
+ */
 public record InheritedState(SocketTable sockets, Release release) {
     /**
      * What the old member knows about the files that it has closed.
      *
-     * @param writePath what it has measured for the log; null unless it has just handed over
+     * @param writePath the way of writing the log that it has chosen by measuring; null unless it
+     *     has just handed over
      * @param log null if the log must be opened as after any stop
      */
     public record ClosedFiles(@Nullable WritePath writePath, @Nullable ClosedLog log) {
         static final ClosedFiles UNKNOWN = new ClosedFiles(null, null);
     }
 
-    /** The end of the old member's work on the files. */
+    /** Waits until the old member has closed its files. */
     public interface Release {
-        /** Call this before any of them is opened or changed. Later calls return at once. */
+        /** Call this before any file is opened or changed. Later calls return at once. */
         ClosedFiles await() throws StartException;
     }
 

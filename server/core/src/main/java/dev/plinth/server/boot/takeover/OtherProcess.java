@@ -16,17 +16,20 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What {@code /proc} tells about another process. One that is not visible there, such as that with
- * the ID 0, looks as if it had ended.
+ * What {@code /proc} tells about another process. A take-over uses it to find, watch and stop the
+ * other side. A process that is not visible there, such as one with the ID 0, looks as if it had
+ * ended.
  */
 final class OtherProcess {
     private static final Path PROC = Path.of("/proc");
+
+    /** The state of a listening socket in {@code /proc/net/tcp}. */
     private static final String LISTENING = "0A";
 
     private final long pid;
     private final Path folder;
 
-    /** It knows when the process has started, so it never confuses it with a later one. */
+    /** The handle knows when the process has started, so it never confuses it with a later one. */
     private final Optional<ProcessHandle> handle;
 
     OtherProcess(long pid) {
@@ -46,8 +49,9 @@ final class OtherProcess {
 
     /** The process that holds the exclusive {@code flock} of a file; null if none is visible. */
     static @Nullable OtherProcess holderOf(Path file) throws IOException {
-        // 1: FLOCK ADVISORY WRITE 4711 fe:00:1234 0 EOF. On some file systems, the device differs
-        // from the file's. And the process that took the lock may have passed it on.
+        // A line looks like "1: FLOCK ADVISORY WRITE 4711 fe:00:1234 0 EOF". Only the inode is
+        // compared, because on some file systems the device differs from the file's. The process
+        // that took the lock may have passed it on, so each candidate is checked.
         String inode = ":" + Files.getAttribute(file, "unix:ino");
         for (String line : lines(PROC.resolve("locks"))) {
             String[] words = words(line);
@@ -72,8 +76,9 @@ final class OtherProcess {
     /** Whether it has a segment of this log open. */
     boolean usesLog(Path walDir) {
         for (Path descriptor : descriptors()) {
-            // Its own path may be another one, in another mount namespace. And etcd has opened the
-            // first segment under another name.
+            // Only the file's name is taken from the descriptor, because its path may differ from
+            // ours: the process may be in another mount namespace, and etcd opens the first segment
+            // in a temporary folder.
             Path name = Path.of(target(descriptor)).getFileName();
             if (name != null
                     && name.toString().endsWith(".wal")
@@ -129,8 +134,8 @@ final class OtherProcess {
     }
 
     /**
-     * Whether its end has begun. Linux takes its memory first. It may then still have locks and
-     * ports, although {@code /proc} shows none of its files.
+     * Whether the process has begun to exit. Linux frees its memory first. The process may then
+     * still hold locks and ports, although {@code /proc} shows none of its files.
      */
     boolean isEnding() {
         return status("VmSize:", 1, "").isEmpty() || hasEnded();
@@ -142,7 +147,7 @@ final class OtherProcess {
                 || (status("State:", 1, "Z").equals("Z") && status("Threads:", 1, "1").equals("1"));
     }
 
-    /** Returns false if the time is over first. */
+    /** Waits until the process has ended. Returns false if the time is over first. */
     boolean awaitEnd(Duration limit, Clock clock) {
         return Polling.until(this::hasEnded, limit, clock);
     }

@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
-/** Waits for things that announce themselves to nobody. */
+/** Waits for a condition by checking it every few milliseconds, where no event reports it. */
 final class Polling {
     static final Duration FOR_EVER = Duration.ofNanos(Long.MAX_VALUE);
 
@@ -13,7 +13,7 @@ final class Polling {
 
     private Polling() {}
 
-    /** Returns false if the time is over first. */
+    /** Waits until the condition is true. Returns false if the time is over first. */
     static boolean until(BooleanSupplier condition, Duration limit, Clock clock) {
         long begin = clock.monotonicNanos();
         while (!condition.getAsBoolean()) {

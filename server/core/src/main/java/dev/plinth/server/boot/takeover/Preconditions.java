@@ -26,7 +26,11 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Finds the reasons for which a start would fail, as far as that needs no lock and no port. */
+/**
+ * The checks that a new process makes before it stops the old one in a take-over. They find the
+ * reasons for which its start would fail, as far as that is possible while the old process holds
+ * the locks and ports. Each {@code check} method throws with the message for the operator.
+ */
 final class Preconditions {
     /**
      * What the new process needs beside the old one: the JVM, the warm-up, and the log's last
@@ -37,8 +41,9 @@ final class Preconditions {
     private Preconditions() {}
 
     /**
-     * Anybody else would create files that the member's usual user cannot open, even root. A member
-     * may run as another user than the owner, for example through the directory's group.
+     * Whether a user may take over: only the directory's owner and the user of the running member
+     * may. Anybody else, even root, would create files that the member's usual user cannot open. A
+     * member may run as another user than the owner, for example through the directory's group.
      */
     static boolean mayTakeOver(int user, int directoryOwner, int runningUser) {
         return user == directoryOwner || user == runningUser;
@@ -56,7 +61,10 @@ final class Preconditions {
         }
     }
 
-    /** Checks the storage, and the files that the flags name. The start repeats all warnings. */
+    /**
+     * Checks the storage, and the files that the flags name. This logs nothing, because the real
+     * start gives the same warnings.
+     */
     static void checkFiles(ServerConfig config, DataDir dir, Clock clock) throws StartException {
         Log silent = Log.silent();
         InstantSource time = () -> Instant.ofEpochMilli(clock.wallMillis());
@@ -72,7 +80,10 @@ final class Preconditions {
     }
 
     /**
-     * @param oldPorts those of the running process. For these, only the host can be checked
+     * Checks that the listen URLs can be bound.
+     *
+     * @param oldPorts the ports of the running process. They are in use, so for these URLs only the
+     *     host is checked, by binding port 0
      */
     static void checkPorts(ServerConfig.Listeners listeners, Set<Integer> oldPorts)
             throws StartException {

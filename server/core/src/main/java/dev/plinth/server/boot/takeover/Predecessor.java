@@ -18,11 +18,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The process that runs the member of a data directory.
+ * The old process in a take-over, as the new one sees it: the process that runs the member of a
+ * data directory.
  *
- * @param program for the log
- * @param link null if it cannot hand over, like etcd
- * @param sockets those that it has offered. Closing this closes them
+ * @param program its name, for the log
+ * @param link the connection to it; null if it cannot hand over, like etcd
+ * @param sockets the listening sockets that it has offered. Closing this record closes them
  */
 record Predecessor(
         OtherProcess process,
@@ -33,7 +34,7 @@ record Predecessor(
     private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(30);
 
     /**
-     * Returns null if no process has the data open.
+     * Finds the process that has the data open. Returns null if there is none.
      *
      * @throws StartException if one has, but this process must not replace it
      */
@@ -45,6 +46,7 @@ record Predecessor(
         return found != null ? found : byLock(dir);
     }
 
+    /** Finds a Plinth process by connecting to its take-over socket; null if none responds. */
     private static @Nullable Predecessor ask(DataDir dir) throws IOException, StartException {
         TakeOverConnection link = TakeOverConnection.connect(dir.root());
         if (link == null) {
@@ -55,7 +57,8 @@ record Predecessor(
         Predecessor found = null;
         try {
             PeerCredentials peer = link.peer();
-            // Any user could have taken the name.
+            // Any user can listen on an abstract socket of that name, so the listener's user is
+            // checked.
             if (peer.uid() == 0
                     || Preconditions.mayTakeOver(
                             peer.uid(),
@@ -103,6 +106,9 @@ record Predecessor(
         return next.text("release");
     }
 
+    /**
+     * Finds any other process, such as etcd, by its lock of the database; null if there is none.
+     */
     private static @Nullable Predecessor byLock(DataDir dir) throws IOException, StartException {
         OtherProcess holder = OtherProcess.holderOf(dir.database());
         if (holder == null) {

@@ -8,7 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * A listening socket on its way from one member to the next.
+ * A listening socket that a take-over passes from the old process to the new one.
  *
  * @param isOfKeyspace whether the catalog of keyspaces has asked for it, instead of a flag
  * @param descriptor {@link #NO_DESCRIPTOR} before it has arrived, and without the epoll transport
@@ -31,7 +31,7 @@ record SharedSocket(Address address, boolean isOfKeyspace, int descriptor) {
                     url.port());
         }
 
-        /** A Unix socket is of no use without its file. */
+        /** Whether clients can still connect. They cannot if the file of a Unix socket is gone. */
         boolean isReachable() {
             return port >= 0 || Files.exists(Path.of(host));
         }

@@ -17,8 +17,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All listening sockets of a member. It opens them, with those of the previous member if they fit,
- * and keeps them open for the next one. Any thread.
+ * All listening sockets of a member. It binds each socket, or reuses one with the same address that
+ * a take-over has inherited. For the next take-over, it keeps them open after the member has
+ * stopped. Any thread.
  */
 public final class SocketTable {
     /** Who connects to a socket. */
@@ -35,7 +36,7 @@ public final class SocketTable {
     private final List<SharedSocket> unclaimed = new ArrayList<>();
     private final Map<ListeningSocket, SharedSocket> open = new LinkedHashMap<>();
 
-    /** Null unless the member stops for a hand-over. */
+    /** The sockets that the next process wants; null unless the member stops for a hand-over. */
     private volatile @Nullable Set<ListeningSocket> kept;
 
     public SocketTable(Log log) {
@@ -59,7 +60,7 @@ public final class SocketTable {
                 }
             }
         } catch (IOException _) {
-            // Binding it reports the same.
+            // Binding the URL will report the same error.
         }
         return null;
     }
@@ -84,7 +85,8 @@ public final class SocketTable {
                         : loops.adopt(inherited.descriptor(), url.isUnix(), use == Use.PEERS);
         int descriptor = socket.descriptor().orElse(SharedSocket.NO_DESCRIPTOR);
         add(socket, new SharedSocket(address, use == Use.KEYSPACE, descriptor));
-        // Any later, and this might remove the file of the member's next process.
+        // The file is removed as soon as the socket closes. Later, the file might already belong to
+        // the member's next process.
         var _ = socket.channel().closeFuture().addListener(_ -> closed(socket, url));
         return socket;
     }

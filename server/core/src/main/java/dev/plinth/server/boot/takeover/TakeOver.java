@@ -25,8 +25,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The new process's side of {@code --take-over}. It does all that can fail or take long while the
- * old process serves. Then it makes that one stop, and the member starts with what it has left.
+ * The new process's side of {@code --take-over}. It does everything that can fail or take long
+ * while the old process still serves. Then it makes the old process stop, and starts the member
+ * with the sockets and files that the old process leaves.
  *
  * <p>The locks of the database and of the log keep two processes from writing, as at any start. The
  * lock of the data directory keeps two take-overs apart, and the old process hands over only while
@@ -42,7 +43,10 @@ public final class TakeOver {
     /** How long a process may take to end once it has closed the connection. */
     private static final Duration END_LIMIT = Duration.ofMinutes(1);
 
-    /** A member without a quorum does not serve, whichever process runs it. */
+    /**
+     * How long the new member may take to serve before the take-over counts as complete anyway. A
+     * member without a quorum does not serve, whichever process runs it.
+     */
     private static final long SERVING_SECONDS = 2;
 
     private final ServerConfig config;
@@ -78,7 +82,7 @@ public final class TakeOver {
      * Returns when the process that has the data open is stopping, or there is none.
      *
      * @param warmUp runs if there is a process to replace, while that serves
-     * @throws StartException if that process goes on
+     * @throws StartException if the take-over is refused, so that the old process keeps running
      */
     public InheritedState run(Runnable warmUp) throws StartException {
         try {
@@ -133,7 +137,10 @@ public final class TakeOver {
         }
     }
 
-    /** Otherwise a changed data directory would give the service a second, empty member. */
+    /**
+     * During a reload by systemd, throws unless the service's main process has the data open.
+     * Otherwise a changed data directory would give the service a second, empty member.
+     */
     private void requireMainProcess(@Nullable Predecessor old) throws StartException {
         if (mainPid != null
                 && (old == null || !mainPid.equals(Long.toString(old.process().pid())))) {
@@ -154,7 +161,10 @@ public final class TakeOver {
         Preconditions.checkPorts(config.listeners(), old.ports());
     }
 
-    /** Looks again, because much can happen during a warm-up. */
+    /**
+     * Finds and checks the old process again, because it may have ended or changed during the
+     * warm-up.
+     */
     private @Nullable Predecessor findAgain(OtherProcess known) throws IOException, StartException {
         try {
             Predecessor old = findAndCheck();
@@ -166,7 +176,8 @@ public final class TakeOver {
                 throw e;
             }
         }
-        // What a killed process still holds must neither refuse the take-over nor fail the start.
+        // A process that is exiting still holds its locks and ports for a moment. Wait for its end,
+        // so that they neither refuse the take-over nor fail the start.
         boolean _ = known.awaitEnd(END_LIMIT, clock);
         return findAndCheck();
     }
@@ -330,6 +341,7 @@ public final class TakeOver {
                 GoDuration.format(tookNanos));
     }
 
+    /** Logs a step of the take-over, and pauses there if a test asks for that. */
     private void reached(String step, OtherProcess old) {
         log.info("take-over: " + step);
         if (step.equals(System.getProperty(HOLD_PROPERTY))) {

@@ -32,9 +32,9 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connection between the old and the new process. Each {@link TakeOverMessage} is a line. Later
- * releases must take over from this one, so the socket's name and these messages keep their
- * meaning:
+ * The connection between the old and the new process of a take-over, over a Unix socket. Each
+ * {@link TakeOverMessage} is a line. Later releases must take over from this one, so the socket's
+ * name and these messages keep their meaning:
  *
  * <pre>
  *  new                      old
@@ -126,14 +126,18 @@ final class TakeOverConnection implements AutoCloseable {
     }
 
     /**
-     * The address is in the abstract namespace. A socket file in the directory would break programs
-     * that copy it, and its path could be too long.
+     * The socket address on which the member of a data directory listens. It is in the abstract
+     * namespace. A socket file in the directory would break programs that copy it, and its path
+     * could be too long.
      */
     static DomainSocketAddress addressFor(Path dataDir) throws IOException {
         return new DomainSocketAddress("\0plinth/take-over/" + identity(dataDir));
     }
 
-    /** The same for all paths of a directory, also in another mount namespace. */
+    /**
+     * Identifies a directory by its device and inode. These are the same for all its paths, also in
+     * another mount namespace.
+     */
     static String identity(Path directory) throws IOException {
         FileStatus status = new LinuxDisk().status(directory);
         return String.join(
@@ -147,7 +151,10 @@ final class TakeOverConnection implements AutoCloseable {
         return (Integer) Files.getAttribute(path, "unix:uid");
     }
 
-    /** As the kernel reports it. The ID of a process in another PID namespace is 0. */
+    /**
+     * The other side's process and user, as the kernel reports them. The ID of a process in another
+     * PID namespace is 0.
+     */
     PeerCredentials peer() {
         return peer;
     }

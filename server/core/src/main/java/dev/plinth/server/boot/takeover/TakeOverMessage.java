@@ -59,7 +59,10 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
         return of(TakeOverConnection.RELEASED, fields.toArray());
     }
 
-    /** Null if there is none. The log is then opened as after any stop. */
+    /**
+     * Where the old process has closed the log; null if the message does not say. The log is then
+     * opened as after any stop.
+     */
     @Nullable ClosedLog closedLog() {
         try {
             return new ClosedLog(
@@ -74,7 +77,10 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
         }
     }
 
-    /** Null if there is none that this release knows. */
+    /**
+     * How the old process has written the log; null if the message names no way that this release
+     * knows.
+     */
     @Nullable WritePath writePath() {
         try {
             return WritePath.of(text("write-path"));

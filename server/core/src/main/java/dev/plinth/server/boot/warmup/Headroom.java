@@ -10,7 +10,10 @@ import java.util.function.LongSupplier;
  * nearly all of both to its clients, and do not count the scratch members. One thread.
  */
 final class Headroom {
-    /** Counting takes time in proportion to the number of connections. */
+    /**
+     * How often the file descriptors are counted. Counting takes time in proportion to the number
+     * of connections.
+     */
     static final long COUNT_NANOS = 1_000_000_000;
 
     /** How much of something is in use, and how much there may be. */
@@ -37,7 +40,9 @@ final class Headroom {
     }
 
     /**
-     * @throws IOException if the scratch members have to stop
+     * Checks that enough heap and file descriptors are free.
+     *
+     * @throws IOException if not, so that the scratch members have to stop
      */
     void require() throws IOException {
         // This includes garbage, which may be a third of a small heap.

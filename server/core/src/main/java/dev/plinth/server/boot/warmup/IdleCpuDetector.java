@@ -5,17 +5,24 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Tells whether there is CPU time that nobody wants. The machine must have an idle core, and this
- * process, with its clients and its compilers, must use at most half of what it may.
+ * Tells the warm-up whether there is spare CPU time. The machine must have an idle core, and this
+ * process, with its clients and its compilers, must use at most half of the CPU time that it is
+ * allowed. The detector keeps a credit, which grows at that rate and shrinks by the CPU time used.
  *
  * <p>A low priority would not do. It does not keep a process from using up its quota, and a starved
  * thread delays each garbage collection, and so all requests. One thread.
  */
 final class IdleCpuDetector {
-    /** Saving more would allow a burst that exceeds a quota. The kernel counts in 10 ms. */
+    /**
+     * The highest credit. More would allow a burst that exceeds a container's CPU quota. The kernel
+     * counts CPU time in steps of 10 ms.
+     */
     static final long CREDIT_NANOS_MAX = 20_000_000;
 
-    /** A quota forgets what was used in earlier periods. */
+    /**
+     * The highest debt. It is limited, because a CPU quota also forgets what was used in earlier
+     * periods.
+     */
     static final long DEBT_NANOS_MAX = 50_000_000;
 
     private final int millicores;
@@ -27,7 +34,7 @@ final class IdleCpuDetector {
     private long creditNanos;
 
     /**
-     * @param millicores what the process may use
+     * @param millicores the CPU time that the process may use, in thousandths of a core
      * @param usedNanos its CPU time
      */
     IdleCpuDetector(
@@ -40,6 +47,7 @@ final class IdleCpuDetector {
         this.lastUsedNanos = usedNanos.getAsLong();
     }
 
+    /** Updates the credit, and returns whether there is spare CPU time now. */
     boolean exists() {
         long now = clock.monotonicNanos();
         long used = usedNanos.getAsLong();

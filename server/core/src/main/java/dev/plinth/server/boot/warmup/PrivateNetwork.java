@@ -29,12 +29,14 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * TCP connections whose two ends are both in this process. Code that is compiled for another type
- * of channel would be thrown away at the first real call.
+ * The network of the warm-up's scratch members: TCP connections whose two ends are both in this
+ * process. They are real sockets, because the JVM would discard code that it has compiled for
+ * another type of channel at the first real call.
  *
- * <p>Its ports are only names. Each connection gets a listening socket of its own on the loopback
- * device, which exists until that connection has arrived, and closes all others unread. So no other
- * process can talk to a scratch member. Any thread.
+ * <p>Its port numbers only name the listeners, and are never bound. Each connection gets a
+ * listening socket of its own on the loopback device, which exists until that connection has
+ * arrived, and closes all others unread. So no other process can talk to a scratch member. Any
+ * thread.
  */
 public final class PrivateNetwork implements PeerDialer.Way {
     private static final SocketAddress ANY_PORT =

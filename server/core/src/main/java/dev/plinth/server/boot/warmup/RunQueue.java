@@ -6,9 +6,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** The threads of the whole machine that run or wait for a core at this moment. One thread. */
+/**
+ * Reads from {@code /proc/loadavg} how many threads of the whole machine run or wait for a core at
+ * this moment. The warm-up uses this to find an idle core. One thread.
+ */
 final class RunQueue implements AutoCloseable {
-    /** As in {@code 0.52 0.58 0.59 2/1190 4711}, where two threads want a core. */
+    /**
+     * The position of that number in a line such as {@code 0.52 0.58 0.59 2/1190 4711}, where two
+     * threads want a core.
+     */
     private static final int FIELD = 3;
 
     private final @Nullable RandomAccessFile load;
@@ -21,7 +27,7 @@ final class RunQueue implements AutoCloseable {
     }
 
     /**
-     * If the system hides these figures, a core always counts as idle.
+     * Opens the file. If the system hides these figures, a core always counts as idle.
      *
      * @param root contains {@code proc} and {@code sys}
      */

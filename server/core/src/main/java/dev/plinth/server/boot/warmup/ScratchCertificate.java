@@ -11,8 +11,9 @@ import java.security.spec.ECGenParameterSpec;
 import java.util.HexFormat;
 
 /**
- * A new key, and a certificate for 127.0.0.1 that is its own CA. This writes the few fields itself,
- * because the library behind {@code SelfSigned} takes seconds to load, and stays in memory.
+ * Makes the TLS credentials of the warm-up's scratch members: a new key, and a certificate for
+ * 127.0.0.1 that is its own CA. This writes the few fields itself, because the library behind
+ * {@code SelfSigned} takes seconds to load, and stays in memory.
  */
 final class ScratchCertificate {
     // Tags of DER.
@@ -90,7 +91,7 @@ final class ScratchCertificate {
         return der(tag, text.getBytes(StandardCharsets.US_ASCII));
     }
 
-    /** An element of less than 64 KiB. */
+    /** Encodes a DER element of less than 64 KiB. */
     private static byte[] der(int tag, byte[]... parts) {
         int length = 0;
         for (byte[] part : parts) {

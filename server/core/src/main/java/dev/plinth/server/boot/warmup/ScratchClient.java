@@ -27,16 +27,17 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection to a scratch member, with the frames that etcd's Go client sends. A whole gRPC
- * client would give the compilers as much work as the server does. This one ignores the server's
- * windows, so at most 1 MiB may be on its way. One thread.
+ * The warm-up's gRPC client: a connection to a scratch member, with the frames that etcd's Go
+ * client sends. It writes the HTTP/2 frames itself, because a whole gRPC client would give the JIT
+ * compilers as much work as the server does. It ignores the server's flow-control windows, so the
+ * caller may have at most 1 MiB of requests in flight. One thread.
  */
 final class ScratchClient implements AutoCloseable {
     private static final int LIMIT_SECONDS = 30;
     private static final int READ_BYTES_MIN = 64;
     private static final int READ_BYTES_MAX = 64 << 10;
 
-    /** Whether a message is compressed, and its length. */
+    /** The size of gRPC's message prefix, which has a flag for compression and the length. */
     private static final int PREFIX_BYTES = 5;
 
     private static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
@@ -44,7 +45,7 @@ final class ScratchClient implements AutoCloseable {
     private final Channel channel;
     private final ScratchResponses responses;
 
-    /** Like Go's, it compresses each text. */
+    /** Like Go's encoder, it uses Huffman coding for header texts of any length. */
     private final Http2HeadersEncoder encoder =
             new DefaultHttp2HeadersEncoder(Http2HeadersEncoder.NEVER_SENSITIVE, true, 64, 0);
 

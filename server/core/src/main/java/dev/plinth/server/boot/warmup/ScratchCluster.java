@@ -44,12 +44,12 @@ import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One or three members whose files are in memory, and which only this process can reach. They share
- * nothing with the real member but its code. One thread.
+ * The cluster that the warm-up calls: one or three members whose files are in memory, and which
+ * only this process can reach. They share nothing with the real member but its code. One thread.
  */
 final class ScratchCluster implements AutoCloseable {
     /**
-     * What decides which code a member runs.
+     * The properties of a cluster that decide which code its members run.
      *
      * @param certificate see {@link ScratchCertificate}; null without TLS
      * @param flags for each member
@@ -60,10 +60,10 @@ final class ScratchCluster implements AutoCloseable {
             boolean hasPeerTls,
             @Nullable String certificate,
             List<String> flags) {
-        /** The cheapest one. */
+        /** One member without TLS, which costs the least. */
         static final Shape PLAIN = new Shape(1, false, false, null, List.of());
 
-        /** That of a real member. */
+        /** Returns the shape that runs the same code as the real member. */
         static Shape of(ServerConfig real, boolean isAlone) throws GeneralSecurityException {
             boolean hasClientTls = real.listeners().client().stream().anyMatch(ListenUrl::isSecure);
             boolean hasPeerTls =
@@ -85,8 +85,8 @@ final class ScratchCluster implements AutoCloseable {
     }
 
     /**
-     * How much the clients may write. The log must stay in its first segment, because it would tell
-     * the process's log of another one.
+     * How much the clients may write. The log must stay in its first segment, because starting
+     * another segment would write a line to the real process's log output.
      */
     static final int WRITTEN_BYTES_MAX = 3 << 20;
 
@@ -97,7 +97,10 @@ final class ScratchCluster implements AutoCloseable {
     private static final int START_POLLS_MAX = 10_000;
     private static final Duration START_POLL = Duration.ofMillis(5);
 
-    /** Not all kernels allow direct writes to memory. */
+    /**
+     * Small files and buffers. Writes are buffered, because not all kernels allow direct I/O on
+     * files in memory.
+     */
     private static final EngineOptions OPTIONS =
             new EngineOptions(
                     WalOptions.defaults()

@@ -12,7 +12,8 @@ import dev.plinth.walio.io.Disk;
 import java.util.function.BooleanSupplier;
 
 /**
- * What the members of a scratch cluster run on. None of it belongs to the real member.
+ * The disk, sockets and threads on which the warm-up's temporary members run. None of it belongs to
+ * the real member.
  *
  * @param log discards all lines
  * @param parts stops the members

@@ -87,7 +87,7 @@ final class ScratchLoad {
         return ByteString.copyFrom(new byte[bytes]);
     }
 
-    /** At least what the calls have added to a member's log. */
+    /** An upper bound for the bytes that the calls have added to a member's log. */
     long writtenBytes() {
         return writtenBytes;
     }
@@ -112,7 +112,7 @@ final class ScratchLoad {
         int calls = chance < 60 ? 1 : chance < 90 ? 2 + chance % 3 : chance < 99 ? 10 : BURST_MAX;
         boolean onlyWrites = random.nextBoolean();
         boolean isSpread = random.nextBoolean();
-        // It exceeds what the server reads at a time, and what its buffers hold.
+        // A flood exceeds what the server reads at a time, and what its buffers hold.
         boolean isFlood = calls == BURST_MAX && onlyWrites;
         ScratchClient client = anyClient();
         for (int call = 0; call < calls; call++) {
@@ -148,7 +148,7 @@ final class ScratchLoad {
     }
 
     private void write(ScratchClient client, ByteString value) throws IOException {
-        // No burst comes to a key twice.
+        // The steps are so small that no burst writes the same key twice.
         nextKey = (nextKey + 1 + random.nextInt(KEYS / BURST_MAX - 1)) % KEYS;
         int key = nextKey;
         writtenBytes += value.size() + ENTRY_BYTES;
@@ -250,7 +250,10 @@ final class ScratchLoad {
         expect(call(client, LeaseGrpc.getLeaseKeepAliveMethod(), renewal));
     }
 
-    /** The last client watches only some of the keys, and without their previous values. */
+    /**
+     * Opens a watch, and returns its stream ID. The last client watches only some of the keys, and
+     * without their previous values.
+     */
     private int watch(ScratchClient client, int index, long start) throws IOException {
         boolean isNarrow = index == CLIENTS - 1;
         WatchCreateRequest.Builder create =

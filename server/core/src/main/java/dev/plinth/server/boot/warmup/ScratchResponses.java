@@ -16,13 +16,17 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads what a scratch member sends to a {@link ScratchClient}. It skips all but the beginning of
- * each frame, and sends window updates and pings as etcd's Go client does.
+ * Reads the HTTP/2 frames that one of the warm-up's scratch members sends to a {@link
+ * ScratchClient}. It skips all but the beginning of each frame, and sends window updates and pings
+ * as etcd's Go client does.
  */
 final class ScratchResponses extends ChannelInboundHandlerAdapter {
     private static final int LIMIT_SECONDS = 30;
 
-    /** A long list fills the socket, and then has to wait for this window too. */
+    /**
+     * The flow-control window of a stream. A long list fills the socket, and then has to wait for
+     * this window too.
+     */
     private static final int STREAM_WINDOW_BYTES = 512 << 10;
 
     private static final int CONNECTION_WINDOW_BYTES = 1 << 20;
@@ -31,10 +35,15 @@ final class ScratchResponses extends ChannelInboundHandlerAdapter {
     /** Room for a frame's header, and for the header of a response up to its revision. */
     private static final int KEPT_BYTES = 64;
 
-    /** After gRPC's prefix, and the tag and the length of the response's header. */
+    /**
+     * Where the fields of etcd's response header begin: after the frame's header, gRPC's prefix,
+     * and the tag and the length of the response's header.
+     */
     private static final int FIRST_FIELD = HEADER_BYTES + 7;
 
     private static final int REVISION_TAG = 3 << 3;
+
+    /** The payload of the ping with which gRPC for Go estimates the bandwidth. */
     private static final long BANDWIDTH_PING = 0x0204_1010_090e_0707L;
 
     /** The response of a call, or the first one of a stream. */
@@ -90,6 +99,7 @@ final class ScratchResponses extends ChannelInboundHandlerAdapter {
         widen(out, 0, CONNECTION_WINDOW_BYTES);
     }
 
+    /** Writes a window update for a stream, or for the connection if the stream is 0. */
     private static void widen(ByteBuf out, int stream, int bytes) {
         frame(out, Integer.BYTES, Http2FrameTypes.WINDOW_UPDATE, 0, stream).writeInt(bytes);
     }
@@ -190,7 +200,10 @@ final class ScratchResponses extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** The header begins with three varints. Returns 0 if the frame ends before the third. */
+    /**
+     * Reads the revision from the kept bytes. It is the third of the varints with which etcd's
+     * response header begins. Returns 0 if the frame ends before it.
+     */
     private long revision() {
         int end = Math.min(frameBytes, KEPT_BYTES);
         for (int at = FIRST_FIELD; at < end; ) {

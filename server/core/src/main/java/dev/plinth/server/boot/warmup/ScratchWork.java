@@ -70,13 +70,15 @@ final class ScratchWork implements WarmUp.Work {
                     };
             pace.awaitTurn();
             if (!hasMember) {
-                // Only now, because this cannot be undone: on a machine that never has an idle
-                // core, the member starts cold, and needs its compilers.
+                // Lowering the compilers' priority cannot be undone, so it happens only once a core
+                // was idle. On a machine that never has an idle core, the member starts cold, and
+                // needs its compilers.
                 ThreadScheduling.settleCompilers(log);
             }
             run(ScratchCluster.Shape.of(real, isAlone), ROUNDS, pace);
         }
-        // The virtual machine has no event for this.
+        // Poll until the optimizing compiler has finished, because the virtual machine has no event
+        // for that.
         while (ThreadScheduling.isOptimizing()) {
             require(isWanted);
             Thread.sleep(COMPILER_POLL);
@@ -90,8 +92,8 @@ final class ScratchWork implements WarmUp.Work {
     }
 
     /**
-     * Replaces the cluster whenever its log is full. That bounds the memory, and the compilers also
-     * see the branches that only new connections and stores take.
+     * Runs the rounds, and replaces the cluster whenever its log is full. That bounds the memory,
+     * and the compilers also see the branches that only new connections and stores take.
      */
     private void run(ScratchCluster.Shape shape, int rounds, WarmUpPacer pace)
             throws StartException, IOException, InterruptedException {

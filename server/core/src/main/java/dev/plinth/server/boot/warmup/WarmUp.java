@@ -23,14 +23,15 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a new process warms up, and when it counts as warm. If a warm-up fails, the member
- * goes on without it. Any thread.
+ * Decides when a new process warms up, and when it counts as warm. A warm-up sends calls to
+ * temporary members, so that the JVM compiles the code of requests before clients need it. If a
+ * warm-up fails, the member goes on without it. Any thread.
  *
  * <ol>
  *   <li>The <em>first calls</em> initialize the classes of a request, and bring their methods to
  *       the quick compiler. They run while the member opens its files, if a core would be idle.
  *   <li><em>All calls</em> bring them to the optimizing compiler. They begin once the member runs,
- *       and use only {@link IdleCpuDetector}.
+ *       and use only the spare CPU time that {@link IdleCpuDetector} finds.
  * </ol>
  */
 public final class WarmUp {
@@ -42,8 +43,8 @@ public final class WarmUp {
     public static final String MILLICORES = "plinth.warmUp.millicores";
 
     /**
-     * With less, only the first calls are made. Nothing can pause the two compilers, so they would
-     * use up a quota, and requests would wait for its next period.
+     * With less CPU time than this, only the first calls are made. Nothing can pause the two
+     * compilers, so they would use up a quota, and requests would wait for its next period.
      */
     private static final int MILLICORES_MIN = 2000;
 
@@ -63,7 +64,10 @@ public final class WarmUp {
                 new Times(Duration.ofMillis(500), Duration.ofSeconds(2), Duration.ofMinutes(2));
     }
 
-    /** Both methods throw {@link InterruptedException} when they are no longer wanted. */
+    /**
+     * Makes the calls of the two steps. Both methods throw {@link InterruptedException} when they
+     * are no longer wanted.
+     */
     interface Work {
         void firstCalls(BooleanSupplier isWanted)
                 throws StartException, IOException, InterruptedException;
@@ -74,7 +78,9 @@ public final class WarmUp {
     }
 
     /**
-     * @param seemsAlone what the flags say about the cluster
+     * Which steps this process takes.
+     *
+     * @param seemsAlone whether the flags describe a cluster of one member
      */
     record Plan(boolean hasFirstCalls, boolean hasAllCalls, boolean seemsAlone) {
         static Plan of(ServerConfig config, @Nullable Integer millicores, boolean isRestart) {
@@ -181,7 +187,10 @@ public final class WarmUp {
         makeAllCalls(isAlone, /* hasMember= */ true, times.allCallsMax().minus(times.pause()));
     }
 
-    /** The work has a thread of its own, so the limit also holds if it hangs. */
+    /**
+     * Makes all calls, and then marks the process as warm. The work has a thread of its own, so the
+     * limit also holds if it hangs.
+     */
     private void makeAllCalls(boolean isAlone, boolean hasMember, Duration limit) {
         long begin = clock.monotonicNanos();
         BooleanSupplier isWanted = () -> !warmUpState.isWarm() && !isProcessEnding;
@@ -193,8 +202,9 @@ public final class WarmUp {
     }
 
     /**
-     * The result never completes if the process is ending, so nobody acts as if it were warm. The
-     * threads of scratch members inherit the time slice, so requests interrupt them.
+     * Makes calls on a new thread. The result never completes if the process is ending, so nobody
+     * acts as if it were warm. The threads of scratch members inherit that thread's long time
+     * slice, so requests interrupt them.
      */
     private Future<?> start(Calls calls) {
         CompletableFuture<Void> result = new CompletableFuture<>();
@@ -222,7 +232,10 @@ public final class WarmUp {
         }
     }
 
-    /** The virtual machine would wait 300 ms for the event loops of a scratch cluster. */
+    /**
+     * Ends the calls when the process exits. Otherwise the virtual machine would wait 300 ms for
+     * the event loops of a scratch cluster.
+     */
     private void stop(Thread thread) {
         isProcessEnding = true;
         try {
