@@ -55,7 +55,11 @@ final class AppliedIndex {
         passing.forEach(BarrierCallback::passed);
     }
 
-    /** Calls the barrier once the index is reached, which may be immediately. */
+    /**
+     * Calls the callback once the index is reached, which may be immediately.
+     *
+     * @param onLate the error with which it fails if the deadline passes first
+     */
     void await(long index, long deadlineNanos, EtcdError onLate, BarrierCallback barrier) {
         if (applied >= index) {
             barrier.passed();

@@ -16,14 +16,15 @@ import java.util.SortedMap;
  */
 final class CatchUpRetention {
     /**
-     * The leader's knowledge is renewed with every heartbeat. Must be more than one or two, because
-     * after each check of the quorum, every follower looks silent until it responds.
+     * After this many checks without a response, the leader no longer keeps entries for a follower.
+     * There is at most one check per heartbeat. It must be more than one or two, because after each
+     * check of the quorum, every follower looks silent until it responds.
      */
     private static final int SILENT_CHECKS_MAX = 10;
 
     private final Map<Long, Integer> silentChecks = new HashMap<>();
 
-    /** What the previous call was given. */
+    /** The progress that the previous call of {@link #floor} was given. */
     private SortedMap<Long, ProgressStatus> checked = Collections.emptySortedMap();
 
     /**

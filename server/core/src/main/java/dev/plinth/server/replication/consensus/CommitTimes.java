@@ -19,6 +19,7 @@ public final class CommitTimes {
     private final AtomicLong count = new AtomicLong();
     private final AtomicLong totalNanos = new AtomicLong();
 
+    /** Begins to time this entry, unless another one is being timed. */
     public void appended(long index, long nowNanos) {
         if (timedIndex == NONE) {
             timedIndex = index;
@@ -48,12 +49,12 @@ public final class CommitTimes {
         return count.get();
     }
 
-    /** The mean time of about the last thousand; 0 if there are none. */
+    /** The mean commit time of about the last thousand timed entries; 0 if there are none. */
     public long usualNanos() {
         return usualNanos.get();
     }
 
-    /** The sum of their times. */
+    /** The sum of the commit times of all timed entries. */
     public long totalNanos() {
         return totalNanos.get();
     }

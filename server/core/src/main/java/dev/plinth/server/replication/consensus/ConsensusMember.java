@@ -26,7 +26,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * This member, as the services see it: proposals, read barriers and status. Any thread.
+ * Implements {@link LocalMember} on top of the raft loop and the apply loop: proposals, read
+ * barriers and status. Any thread.
  *
  * <p>A linearizable read can skip the read index round if this member is the leader and only
  * member, and has applied an entry of its term: it has then applied everything that it acknowledged
@@ -78,7 +79,7 @@ public final class ConsensusMember implements LocalMember {
     private final Identity identity;
     private final Membership membership;
 
-    /** Each call looks this member up. */
+    /** This member's ID, boxed once, because each client call looks it up in the map of members. */
     private final Long boxedId;
 
     private final Timeouts timeouts;
@@ -94,7 +95,7 @@ public final class ConsensusMember implements LocalMember {
     private volatile boolean hasStoppedDeferring;
     private volatile boolean isStopped;
 
-    /** See {@link #completeAt}. */
+    /** The index that was given to {@link #completeAt}; -1 if there is none. */
     private volatile long completeIndex = -1;
 
     ConsensusMember(
@@ -188,15 +189,16 @@ public final class ConsensusMember implements LocalMember {
     }
 
     /**
-     * Tells a member without others that it has acknowledged no entry after this one. If it stalls
-     * there, its reads are linearizable.
+     * Tells the only member of a cluster that it has acknowledged no entry after this index. If a
+     * damaged page stalls its apply loop there, its reads are still linearizable.
      */
     public void completeAt(long index) {
         completeIndex = index;
     }
 
     /**
-     * Whether this member has stalled, and still has every write that the cluster has acknowledged.
+     * Whether a damaged page has stalled the apply loop, but this member still has every write that
+     * the cluster has acknowledged.
      */
     public boolean isStalledComplete() {
         return apply.isStalled()
@@ -273,8 +275,8 @@ public final class ConsensusMember implements LocalMember {
     }
 
     /**
-     * Whether requests have to go to another member. One that was removed stays a while for the
-     * others' sake, but no longer serves clients.
+     * Whether requests have to go to another member. A member that was removed keeps running for a
+     * while, because the others may need its vote, but no longer serves clients.
      */
     private boolean refusesRequests() {
         return isStopped || removalShutdown.isBegun();
@@ -409,8 +411,9 @@ public final class ConsensusMember implements LocalMember {
             return;
         }
         long term = status.term();
-        // Every successor adds at least an election timeout to the leases. Trusting a confirmation
-        // for half of that saves most rounds, and leaves room for clocks of different speeds.
+        // A confirmation by the majority is trusted for half an election timeout. That is safe,
+        // because every new leader extends the leases by at least an election timeout. It saves
+        // most rounds, and leaves room for clocks of different speeds.
         long trustNanos = timeouts.electionNanos() / 2;
         raft.confirmLeader(
                 term,

@@ -5,10 +5,10 @@ import dev.plinth.raft.MessageType;
 import java.util.List;
 
 /**
- * Finds raft's storage messages that nobody waits for: those that only raise the commit index. It
- * needs no sync, and a follower's response to it repeats the previous one. So the log writer can
- * take such a message with the next one, which saves a thread switch, and on a follower also a
- * packet.
+ * Finds those of raft's messages to the log writer that nobody waits for, because they only raise
+ * the commit index. Such a message needs no sync, and a follower's response to it repeats the
+ * previous one. So the log writer can take such a message with the next one, which saves a thread
+ * switch, and on a follower also a packet.
  *
  * <p>Only the raft loop uses this.
  */

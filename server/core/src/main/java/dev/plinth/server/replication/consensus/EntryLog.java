@@ -36,7 +36,8 @@ public interface EntryLog extends AutoCloseable {
     void releaseTo(long index) throws IOException;
 
     /**
-     * Gives back the files and the memory that an earlier load has needed, if the log can.
+     * Frees the files and the memory that were only needed during an earlier burst of writes, if
+     * the log can.
      *
      * @param durableIndex the database durably contains the entries up to here, and the hard state
      *     says that they are committed; 0 keeps all files

@@ -46,11 +46,12 @@ public final class LogTruncator {
     /** How many entries to apply between two trims of the log in memory. */
     private static final long TRIM_STEP = 1000;
 
-    /** How many applied entries to pack together. */
+    /** How many applied entries {@link MemoryStorage#pack} gets at a time. */
     private static final long PACK_STEP = 64;
 
-    // Limits for the entries that stay in memory although the files have them and nobody lacks
-    // them. They spare a new leader the files, and are so few that they die young without packing.
+    // Limits for the tail: the newest entries, which stay in memory although the files have them
+    // and no follower lacks them. They save a new leader from reading the files. They are so few
+    // that the garbage collector frees them while they are young, so they need no packing.
     private static final long TAIL_BYTES = 1 << 20;
     private static final long TAIL_ENTRIES = 1000;
     private static final long TAIL_NANOS = 500_000_000;
@@ -61,7 +62,10 @@ public final class LogTruncator {
      */
     private static final int SLACK_SHARE = 8;
 
-    /** A snapshot follows each such part of {@link Settings#fileBytesMax}. */
+    /**
+     * A snapshot is forced each time that {@link Settings#fileBytesMax} divided by this has been
+     * applied.
+     */
     private static final int FILE_PARTS = 4;
 
     /** Writes snapshot files durably. */
@@ -113,7 +117,7 @@ public final class LogTruncator {
     private long packedAt;
     private boolean isLowered;
 
-    /** What had been applied when the last snapshot was forced. */
+    /** How many bytes had been applied when the last snapshot was forced. */
     private long forcedAtBytes;
 
     /** Size of the log in memory after the last time that its tail was cut. */
@@ -123,7 +127,8 @@ public final class LogTruncator {
     private long markIndex;
     private long markNanos;
 
-    // What was dropped in favour of the files, since that last reached the spare bytes.
+    // The entries that were dropped from memory because the files have them. The count starts again
+    // whenever it exceeds the spare bytes.
     private long droppedBytes;
     private long droppedEntries;
 
@@ -225,7 +230,8 @@ public final class LogTruncator {
     }
 
     /**
-     * Makes the log small after a load. A follower that is far behind may then need a snapshot.
+     * Makes the log small after a burst of writes. A follower that is far behind may then need a
+     * snapshot.
      *
      * @param freesFiles whether to take a snapshot, so that the older files can be deleted
      */
@@ -289,8 +295,9 @@ public final class LogTruncator {
     }
 
     /**
-     * The last entry that no follower waits for. The leader's knowledge is up to a tick old, so a
-     * follower that had been sent everything then counts as one that keeps up.
+     * The last entry that every follower which is behind has stored, so that none needs it from
+     * memory. The leader's knowledge is up to a tick old, so a follower that had been sent
+     * everything then counts as one that keeps up.
      */
     private long sentToAll() {
         SortedMap<Long, ProgressStatus> members = progress.get();

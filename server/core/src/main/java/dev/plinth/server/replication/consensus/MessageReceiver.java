@@ -4,7 +4,8 @@ import dev.plinth.raft.Message;
 import java.util.List;
 
 /**
- * Receives messages from the transport, and reports of those that it could not send. Any thread.
+ * The raft loop as the transport sees it. It receives the other members' messages, and the
+ * transport's reports about connections and lost messages. Any thread.
  */
 public interface MessageReceiver {
     /**

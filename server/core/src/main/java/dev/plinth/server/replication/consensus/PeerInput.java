@@ -91,7 +91,8 @@ final class PeerInput implements MessageReceiver {
     }
 
     /**
-     * How many forwarded entries wait. Much data counts as a full batch. Only for the raft loop.
+     * How many forwarded entries wait, or the size of a full batch if their bytes fill one. Only
+     * for the raft loop.
      */
     int waitingProposals() {
         return forwarded.hasFullBatch() ? ProposalPacer.FULL_BATCH_ENTRIES : forwarded.entries();
@@ -102,7 +103,10 @@ final class PeerInput implements MessageReceiver {
         return forwarded.step(clock.monotonicNanos());
     }
 
-    /** A message that is not accepted is lost, as on a broken connection. */
+    /**
+     * Whether raft may see a message. A message that is not accepted is lost, as on a broken
+     * connection.
+     */
     private boolean isAccepted(RawNode node, Message message) {
         return switch (message.type()) {
             // Even an empty append needs a response from the log writer. raft repeats appends.
@@ -153,17 +157,19 @@ final class PeerInput implements MessageReceiver {
         });
     }
 
-    /** See {@link FastFailover#amongMany}. */
+    /**
+     * Says that this raft group is one of many in the process; see {@link FastFailover#amongMany}.
+     */
     void amongMany(long groupId) {
         failover.amongMany(groupId);
     }
 
-    /** See {@link FastFailover#campaignAtStart}. */
+    /** Lets this member campaign without waiting for the first election timeout. */
     void campaignAtStart() {
         inbox.add(_ -> failover.campaignAtStart());
     }
 
-    /** See {@link FastFailover#plansCampaign}. Only for the raft loop. */
+    /** Whether a campaign is planned before the election timeout. Only for the raft loop. */
     boolean plansCampaign() {
         return failover.plansCampaign();
     }

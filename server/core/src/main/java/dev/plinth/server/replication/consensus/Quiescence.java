@@ -18,14 +18,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a member of an idle group needs no ticks. Raft is safe with any clock, so a mistake
- * here could only delay an election.
+ * Decides when a member of an idle raft group, which is a keyspace, may quiesce: stop its ticks and
+ * heartbeats. Raft is safe with any clock, so a mistake here could only delay an election.
  *
- * <p>If the members in contact have everything, the leader numbers its heartbeats with a
+ * <p>If the connected members have the whole log, the leader numbers its heartbeats with a
  * <em>round</em>. An idle follower returns the number and quiesces. The leader quiesces when all of
- * them have. Any other message, any waiting request and any change of contact ends the round for
- * the member that sees it. The others learn of it in the ordinary way: a leader sends heartbeats
- * again, and a follower that gets none <em>calls</em> for them, and campaigns in the end.
+ * them have. Any other message, any waiting request and any change of the connections ends the
+ * round for the member that sees it. The others learn of it in the ordinary way: a leader sends
+ * heartbeats again, and a follower that gets none <em>calls</em> for them, and campaigns in the
+ * end.
  *
  * <p>A member also quiesces while it has neither a leader nor contact with a majority.
  *
@@ -33,10 +34,17 @@ import org.jspecify.annotations.Nullable;
  * uses neither. Only for the raft loop, except where a method says so.
  */
 final class Quiescence {
-    /** After a change, one heartbeat finds who takes the shortcuts, and the next one tells all. */
+    /**
+     * How many ticks the leader waits after a change before it begins a round. One heartbeat finds
+     * out which members use raft's shortcuts for one round trip, and the next one tells all
+     * members.
+     */
     private static final int SETTLING_TICKS = 2;
 
-    /** A leader that wakes with its follower sends a heartbeat after one tick. */
+    /**
+     * After this many ticks without a heartbeat, a follower calls its leader. A leader that has
+     * woken together with the follower sends a heartbeat after one tick, and so is not called.
+     */
     private static final int CALL_TICKS = 2;
 
     private final RawNode node;
@@ -90,7 +98,10 @@ final class Quiescence {
         transport = peers;
     }
 
-    /** Any thread. It is a counter and no command, so that a full inbox cannot lose it. */
+    /**
+     * Notes that a connection to another member has begun or ended. Any thread. This increments a
+     * counter instead of queuing a command, so that a full inbox cannot lose it.
+     */
     void contactChanged() {
         contactEpoch.incrementAndGet();
     }
@@ -108,7 +119,10 @@ final class Quiescence {
         return currentRound() != null && awaited.isEmpty();
     }
 
-    /** Ends the round if something has happened since it began. */
+    /**
+     * Returns the current round, or null. Ends the round first if something has happened since it
+     * began.
+     */
     private @Nullable Round currentRound() {
         Round begun = round;
         if (begun != null
@@ -147,7 +161,8 @@ final class Quiescence {
         if (node.isLeader()) {
             offerRound();
         } else if (leaderId != 0 && leaderId != localId && ++silentTicks >= CALL_TICKS) {
-            // A leader may hang while its link lives. Followers that quiesce would then not vote.
+            // A leader may hang while its connection stays open. So the other followers are woken
+            // too, because they would not vote while they are quiescent.
             call(silentTicks == callAllTicks ? others() : Stream.of(leaderId));
         }
     }
@@ -231,7 +246,10 @@ final class Quiescence {
         return isHeartbeat && message.context().isEmpty();
     }
 
-    /** One without news waits for the next tick, so it may follow the start of a round. */
+    /**
+     * Whether a message confirms an append. A confirmation that says nothing new is only sent at
+     * the next tick, so it may come after the start of a round, and must not end it.
+     */
     private static boolean isConfirmation(Message message) {
         return message.type() == MessageType.APP_RESP && !message.reject();
     }

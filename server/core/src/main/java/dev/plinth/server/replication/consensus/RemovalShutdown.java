@@ -43,7 +43,10 @@ final class RemovalShutdown {
         inbox.add(RawNode::removed);
     }
 
-    /** A peer says that this member was removed. After a learner, voters may still need it. */
+    /**
+     * Call this when a peer says that this member was removed. Only a voter's word lets it stop
+     * early, because the voters may still need it after a learner has said so.
+     */
     void told(boolean isByVoter) {
         isTold = true;
         isReleased |= isByVoter;
@@ -53,7 +56,7 @@ final class RemovalShutdown {
         return isRemoved;
     }
 
-    /** Whether ticks count towards the end of this member. */
+    /** Whether this member has learned of its removal, and so needs ticks until it stops. */
     boolean isUnderWay() {
         return isRemoved || isTold;
     }

@@ -9,16 +9,17 @@ import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 
 /**
- * Recognizes the log entries that take little time to apply, whatever the database contains: puts,
- * deletes and transactions of a few single keys. Their effect depends only on the key index. They
- * read a page of the database only for the response, on the member whose client waits.
+ * Recognizes the log entries that take little time to apply, whatever the database contains, so
+ * that a socket thread may apply them inline. These are puts, deletes and transactions of a few
+ * single keys. Their effect depends only on the key index. They read a page of the database only
+ * for the response, on the member whose client waits.
  *
  * <p>Allocates nothing. Not thread-safe.
  */
 public final class SmallWrites {
     static final int BYTES_MAX = 32 << 10;
 
-    /** Counts compares and the operations of both branches. */
+    /** The most keys in a small write. Compares and the operations of both branches count. */
     static final int KEYS_MAX = 8;
 
     private static final byte[] NO_BYTES = {};
@@ -48,6 +49,10 @@ public final class SmallWrites {
         return isSmall;
     }
 
+    /**
+     * Walks through the protobuf fields of one message, and returns whether all keep the write
+     * small.
+     */
     private boolean scan(Part part, int end) {
         while (at < end) {
             int tag = (int) varint(end);
@@ -99,7 +104,10 @@ public final class SmallWrites {
         return ++keys <= KEYS_MAX && scan(part, end);
     }
 
-    /** The index has neither values nor leases. */
+    /**
+     * Whether a varint field keeps the write small. The key index has neither values nor leases, so
+     * comparing or keeping those would need a page of the database.
+     */
     private static boolean allowsNumber(Part part, int field, long number) {
         return switch (part) {
             case COMPARE ->
@@ -115,7 +123,10 @@ public final class SmallWrites {
         };
     }
 
-    /** Moves beyond the end if the number is cut off. */
+    /**
+     * Reads a varint. If it is cut off, this moves {@code at} beyond the end, which makes the scan
+     * fail.
+     */
     private long varint(int end) {
         long number = 0;
         for (int shift = 0; at < end; shift += 7) {

@@ -53,7 +53,7 @@ public final class TieredStorage implements RaftStorage {
     private final Log log;
     private final Map<Long, Reading> readings = new HashMap<>();
 
-    /** The term from each index on. */
+    /** The terms of the dropped entries, by the index at which each term begins. */
     private final TreeMap<Long, Long> terms = new TreeMap<>();
 
     private @Nullable Files files;
@@ -80,8 +80,10 @@ public final class TieredStorage implements RaftStorage {
     }
 
     /**
-     * Whether the files can take the place of the entries in memory. They cannot for those from
-     * before the start. A new cluster has none, but keeps a short log for members that join.
+     * Whether entries may be dropped from memory because followers can get them from the files.
+     * That is not so while the memory has entries from before this process's start. A new cluster
+     * has no such entries, but keeps its log in memory for joining members until that exceeds
+     * {@code shortBytes}.
      */
     synchronized boolean canReplaceMemory(long shortBytes) {
         return files != null

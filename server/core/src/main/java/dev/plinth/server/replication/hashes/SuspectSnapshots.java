@@ -16,9 +16,9 @@ import dev.plinth.walio.io.Clock;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Decides whether a leader that the alarm CORRUPT suspects sends a snapshot. As a rule it does not,
- * because the receiver may have the only right keys, and a copy could give the wrong ones a
- * majority.
+ * Decides whether this leader may send a snapshot while the alarm CORRUPT says that its keys may be
+ * wrong. As a rule it does not, because the receiver may have the only right keys, and a copy could
+ * give the wrong ones a majority.
  *
  * <p>But a cluster that commits nothing cannot even disarm the alarm. In that state, a voter gets
  * the snapshot if it is new and so has no keys to lose, or if the operator has allowed it. The
@@ -102,9 +102,10 @@ public final class SuspectSnapshots implements PinnedStates.Guard {
     }
 
     /**
-     * Whether nothing has been committed since a probe. Connections would not tell, since a voter
-     * whose disk hangs still responds. raft repeats a refused snapshot, so a later call sees what
-     * became of the probe.
+     * Whether nothing has been committed since a probe, which is an entry without effect. Proposes
+     * the next probe when it is due. Connections would not tell, since a voter whose disk hangs
+     * still responds. raft repeats a refused snapshot, so a later call sees what became of the
+     * probe.
      */
     private synchronized boolean commitsNothing() {
         long committed = member.committedIndex();
@@ -118,7 +119,10 @@ public final class SuspectSnapshots implements PinnedStates.Guard {
         return hasProbeFailed && committed == probedIndex;
     }
 
-    /** The entry waits in the log, and is committed as soon as the receiver has caught up. */
+    /**
+     * Proposes the alarm CORRUPT for a member. The entry waits in the log, and is committed as soon
+     * as the receiver has caught up.
+     */
     private void suspect(long id) {
         AlarmRequest alarm =
                 AlarmRequest.newBuilder()

@@ -19,13 +19,14 @@ import java.util.function.LongPredicate;
  * <p>The transport notices a crashed process within milliseconds, because its connections close and
  * its address refuses new ones. The followers then forget the leader. From then on they vote for
  * another one, and new proposals wait for it instead of being sent to the old one and lost. The
- * followers campaign one after another, so that they do not split the votes. Warm ones go first.
+ * followers campaign one after another, so that they do not split the votes. Members that have
+ * finished their warm-up go first.
  *
  * <p>The report can be wrong. If only this member got it, the leader's next heartbeat makes it
  * known again, and the other members do not vote against a leader that they hear. If all got it,
- * the old leader lives on beside the new one and may renew leases. A new leader allows for that,
- * unless it is an etcd. So until the election timeout, this member only votes for candidates that
- * say they do.
+ * the old leader lives on beside the new one and may renew leases. A new Plinth leader extends the
+ * leases enough to cover that, but an etcd does not. So until the election timeout, this member
+ * only votes for candidates whose requests have Plinth's mark.
  *
  * <p>The members of a group that has just started have no leader either, and use the same order if
  * they are told to {@link #campaignAtStart}.
@@ -39,7 +40,10 @@ public final class FastFailover {
     private static final int TICKS_APART = 2;
     private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
 
-    /** In a request for votes. etcd ignores every context there but that of a transfer. */
+    /**
+     * The mark: the context of a Plinth member's request for votes. etcd ignores every context
+     * there but that of a transfer.
+     */
     private static final Bytes OUTLASTS_OLD_LEADER = Bytes.utf8("OutlastsOldLeader");
 
     private final boolean isPreVote;
@@ -48,7 +52,10 @@ public final class FastFailover {
     /** Decides the order of the campaigns; 0 for the order of the IDs. */
     private long groupId;
 
-    /** For how many more ticks this member would follow the leader, but for the report. */
+    /**
+     * How many ticks are left of the election timeout after this member has given up its leader
+     * early.
+     */
     private int earlyTicks;
 
     /** Ticks until this member campaigns; 0 if it does not plan to. */
@@ -71,9 +78,10 @@ public final class FastFailover {
     }
 
     /**
-     * Call this if hundreds of groups lose their leaders together. Each then has its own order of
-     * campaigns, which spreads the new leaders. And since their elections wait for the same cores
-     * and disks, they take longer than the gap between two campaigns: see {@link #givesWay}.
+     * Says that this raft group is one of many, as keyspaces are, which all lose their leaders
+     * together. Each group then has its own order of campaigns, which spreads the new leaders. And
+     * since their elections wait for the same cores and disks, they take longer than the gap
+     * between two campaigns: see {@link #givesWay}.
      */
     public void amongMany(long id) {
         groupId = id | 1;
@@ -189,6 +197,7 @@ public final class FastFailover {
         return ticksLeft == 0 && isWithoutLeader(node);
     }
 
+    /** Notes a message, so that a learner knows whether its leader is silent. */
     public void heard(Message message) {
         switch (message.type()) {
             case APP, HEARTBEAT, SNAP -> silentTicks = 0;
@@ -209,7 +218,9 @@ public final class FastFailover {
         return ticksLeft > 0 || isStarting;
     }
 
-    /** Whether this member has given up its leader and an etcd would not have yet. */
+    /**
+     * Whether this member has given up its leader early, and the election timeout is not over yet.
+     */
     public boolean isEarly() {
         return earlyTicks > 0;
     }

@@ -63,7 +63,8 @@ public final class StalledDiskHandover {
         LongPredicate responds = id -> hasResponded(status, id);
         OptionalLong best = SuccessorRanking.best(status, own.match() + 1, responds);
         if (best.isPresent()) {
-            // The warm voter's disk may have stopped since, so a retry only looks at the logs.
+            // The first attempt prefers a warm voter. Its disk may have stopped since, so a retry
+            // chooses only by the length of the logs.
             long successor =
                     isRetry
                             ? best.getAsLong()

@@ -22,11 +22,12 @@ public final class SuccessorRanking {
     private SuccessorRanking() {}
 
     /**
-     * The successor of a leader that cannot stay. It should have what was committed, and be fit.
-     * But any connected voter is better than waiting for an election.
+     * Chooses the successor of a leader that cannot stay. It should have stored the committed
+     * entries, and be fit to lead. But any connected voter is better than waiting for an election.
      *
      * @param fit the members that the steward has found fit to lead
-     * @param tried comes after its equals
+     * @param tried the target of the last attempt, which is only chosen if no other voter is as
+     *     good; 0 for none
      */
     public static OptionalLong choose(
             Status status, long committed, Set<Long> fit, long tried, LongPredicate isReached) {
@@ -44,8 +45,8 @@ public final class SuccessorRanking {
     }
 
     /**
-     * The same among the voters that have stored an entry and that the alarm CORRUPT does not
-     * suspect; empty if there is none.
+     * Like {@link #choose}, but only among the voters that have stored the entry {@code stored} and
+     * that the alarm CORRUPT does not suspect; empty if there is none.
      */
     public static OptionalLong chooseTrusted(
             Status status, long stored, Set<Long> fit, long tried, LongPredicate isTrusted) {
@@ -54,9 +55,10 @@ public final class SuccessorRanking {
     }
 
     /**
-     * Replaces a cold successor by a warm voter that has shown as well that it stores entries.
+     * If the chosen successor is still warming up, replaces it with a warm voter whose disk is
+     * equally known to work.
      *
-     * @param fresh an entry that only voters with a working disk have
+     * @param fresh the index of an entry that only voters with a working disk have
      * @param isAsGood whether a voter is connected, and no worse in other respects
      * @return {@code chosen} if it is warm, or if there is no such voter
      */

@@ -10,8 +10,10 @@ import dev.plinth.server.state.storage.PageDamage;
 import java.io.IOException;
 
 /**
- * Keeps a member with a damaged page as useful as it can be, also after its next start, and tells
- * the operator when it has stopped writing. One thread.
+ * Reacts to a damaged page of the database. It saves the key index, so that the next start need not
+ * read that page. It tells the operator when the member has stalled, which means that it applies no
+ * more entries because they need the page. And it restarts the member if a leader's snapshot is
+ * waiting to be installed. One thread.
  *
  * <p>A single member that has stalled can serve linearizable reads, because it has acknowledged
  * nothing beyond its state. After a restart it no longer knows that: the log may have entries that
@@ -38,7 +40,7 @@ public final class DamageMonitor {
     /**
      * Call this before the member's loops start.
      *
-     * @param stall the {@link MarkFile#ofStall}
+     * @param stall the file that records the index at which the member has stalled
      * @param startAgain restarts the member
      */
     public DamageMonitor(
@@ -65,7 +67,7 @@ public final class DamageMonitor {
         }
     }
 
-    /** Does what has become due. */
+    /** Checks the damage once, and takes each step that has become due. */
     public void turn() {
         boolean hasDamage = pages.pages() > 0;
         if (hasDamage && !isIndexSaved) {

@@ -7,8 +7,9 @@ import dev.plinth.walio.WriteAheadLog.Load;
 import java.io.IOException;
 
 /**
- * Makes a store with an elastic log small again after a load: its buffers, its entries in memory,
- * and the files of its log. It sends nothing to other members. One thread.
+ * Shrinks a store after a burst of writes, if its log is elastic, which means that its files grow
+ * and shrink with the load. This frees its buffers, its entries in memory, and the files of its
+ * log. It sends nothing to other members. One thread.
  */
 public final class IdleShrinker {
     private final WriteAheadLog wal;
@@ -28,7 +29,8 @@ public final class IdleShrinker {
         if (load == Load.BUSY) {
             return;
         }
-        // A compaction or a defragmentation fills them without any entry.
+        // The buffers shrink even if no entry was applied, because a compaction or a
+        // defragmentation fills them too.
         backend.get().shrinkBuffers();
         long applied = consensus.member().appliedIndex();
         if (load == Load.OVERSIZED || applied != shrunkIndex) {

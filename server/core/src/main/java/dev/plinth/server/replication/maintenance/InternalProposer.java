@@ -35,7 +35,7 @@ public final class InternalProposer {
         propose(field, request, Caller.NOBODY, false, 0, outcome);
     }
 
-    /** The same as a stage, which fails with a {@link RefusedException}. */
+    /** Like the method above, but returns a stage, which fails with a {@link RefusedException}. */
     public CompletionStage<Void> executed(int field, MessageLite request) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         propose(
@@ -95,8 +95,9 @@ public final class InternalProposer {
      * Proposes a request.
      *
      * @param caller the user to act as, if the request needs permissions
-     * @param isPriority as in {@link Proposal#isPriority}
-     * @param leadersTerm as in {@link Proposal#leadersTerm}
+     * @param isPriority whether to accept it even if applying is far behind
+     * @param leadersTerm the term in which this member must still be the leader; 0 if any member
+     *     may propose it
      */
     void propose(
             int field,

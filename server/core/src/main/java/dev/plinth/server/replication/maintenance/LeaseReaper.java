@@ -94,7 +94,8 @@ public final class LeaseReaper {
     }
 
     private void propose(LeaseWork work) {
-        // All entries at once: the lifetimes are those of now, and would be wrong after a renewal.
+        // All checkpoints are proposed at once, because they have the present remaining times,
+        // which a renewal would make wrong.
         List<LeaseCheckpoint> checkpoints = work.checkpoints();
         for (int from = 0; from < checkpoints.size(); from += LessorOptions.CHECKPOINTS_PER_ENTRY) {
             int to = Math.min(checkpoints.size(), from + LessorOptions.CHECKPOINTS_PER_ENTRY);

@@ -20,9 +20,10 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Switches authentication on before a member serves its first client, with the requests that an
- * administrator would send. They carry no credentials. So once any member has succeeded, the rest
- * are refused, and a password that was changed later stays as it is.
+ * Implements {@code --root-password-file}: switches authentication on before a member serves its
+ * first client, with the requests that an administrator would send. They carry no credentials. So
+ * once any member has succeeded, the rest are refused, and a password that was changed later stays
+ * as it is.
  */
 public final class RootUserBootstrap {
     private static final String ROOT = "root";
@@ -93,7 +94,11 @@ public final class RootUserBootstrap {
         send(InternalRaftRequest.AUTH_ENABLE_FIELD_NUMBER, AuthEnableRequest.getDefaultInstance());
     }
 
-    /** Every proposal ends, at the latest with a timeout or when the member stops. */
+    /**
+     * Proposes a request and waits for its result. It is no error if the user or role exists. The
+     * wait needs no limit, because every proposal ends, at the latest with a timeout or when the
+     * member stops.
+     */
     private void send(int field, MessageLite request) throws RefusedException {
         CompletableFuture<Optional<RefusedException>> outcome = new CompletableFuture<>();
         proposals.propose(

@@ -14,7 +14,10 @@ public interface BarrierCallback {
     /** The awaited event will not happen. */
     void failed(RefusedException reason);
 
-    /** For rare waits: it costs three objects, where a class of its own costs one. */
+    /**
+     * Creates a callback from two lambdas. Use it only for rare waits, because it allocates three
+     * objects, where a class of its own allocates one.
+     */
     static BarrierCallback of(Runnable onPassed, Consumer<RefusedException> onFailed) {
         return new BarrierCallback() {
             @Override

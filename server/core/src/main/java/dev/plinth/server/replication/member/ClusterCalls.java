@@ -25,11 +25,13 @@ public interface ClusterCalls {
      */
     CompletionStage<Added> add(List<String> peerUrls, boolean isLearner);
 
+    /** Adds a learner with an id that the caller has chosen. */
     CompletionStage<Added> addLearner(long id, List<String> peerUrls);
 
     /** Removes a member permanently. */
     CompletionStage<List<ClusterMember>> remove(long id);
 
+    /** Replaces a member's peer URLs. */
     CompletionStage<List<ClusterMember>> update(long id, List<String> peerUrls);
 
     /**
@@ -52,7 +54,10 @@ public interface ClusterCalls {
      */
     CompletionStage<Void> transferLeadership(long target);
 
-    /** Gives other groups a say in all later changes. Calls that change nothing ignore them. */
+    /**
+     * Lets the keyspaces' raft groups check and refuse all later changes. An implementation that
+     * makes no changes ignores them.
+     */
     default void guardWith(DependentGroups dependents) {}
 
     default DependentGroups dependents() {

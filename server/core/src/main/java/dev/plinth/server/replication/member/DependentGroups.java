@@ -9,8 +9,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * Other raft groups on the cluster's members, which have a say in its changes. Any thread; nothing
- * blocks. A stage fails with a {@link RefusedException} that names the groups in the way.
+ * The raft groups of keyspaces, which run on the cluster's members. They can refuse a change of the
+ * membership that would cost one of them its quorum. Any thread; nothing blocks. A stage fails with
+ * a {@link RefusedException} that names the groups in the way.
  */
 public interface DependentGroups {
     DependentGroups NONE = new DependentGroups() {};

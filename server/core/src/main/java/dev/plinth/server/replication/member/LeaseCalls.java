@@ -23,8 +23,9 @@ public interface LeaseCalls {
     CompletionStage<LeaseTimeToLive> timeToLive(long id, boolean withKeys);
 
     /**
-     * The same, converted by the thread that has collected the keys. A stage that is added later
-     * might run on the caller's thread, which a long list would hold up.
+     * Like the method above, but the thread that has collected the keys also converts the result. A
+     * stage that the caller adds later might run on the caller's thread, which a long list of keys
+     * would hold up.
      */
     default <T> CompletionStage<T> timeToLive(
             long id, boolean withKeys, Function<LeaseTimeToLive, T> convert) {

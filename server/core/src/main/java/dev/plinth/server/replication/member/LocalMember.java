@@ -45,8 +45,8 @@ public interface LocalMember {
 
     /**
      * Whether clients that can choose should still use another member: this one is cold, and a warm
-     * voter is connected. Once that was not so while there was a leader, it stays false. So members
-     * that start together do not lose their clients to the first that becomes warm.
+     * voter is connected. Once this has returned false while there was a leader, it stays false. So
+     * members that start together do not lose their clients to the first that becomes warm.
      */
     default boolean defersToWarmVoter() {
         return false;

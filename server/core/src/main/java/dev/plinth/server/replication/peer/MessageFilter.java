@@ -39,6 +39,7 @@ public final class MessageFilter {
         return refusesOlder.getAsBoolean();
     }
 
+    /** Whether raft may see a message. Logs a warning if not. */
     public boolean admits(Message message) {
         if (!removed.isEmpty() && removed.contains(message.from())) {
             log.warn(

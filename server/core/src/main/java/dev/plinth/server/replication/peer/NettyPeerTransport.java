@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * behind can follow a leader that it does not know yet.
  */
 public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
-    /** A limit, because unknown senders can claim any id. */
+    /** The number of remotes is limited, because unknown senders can claim any id. */
     private static final int REMOTES_MAX = 64;
 
     /**
@@ -93,7 +93,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         gate.refuseOlderMembersWhile(condition);
     }
 
-    /** Lets the others know whether this process is warm. Call this before any is added. */
+    /** Lets the others know whether this process is warm. Call this before any peer is added. */
     public void announce(WarmUpState ofProcess) {
         warmUpState = ofProcess;
         ofProcess.whenWarm(() -> peers.values().forEach(Peer::sendWarmUpState));
@@ -208,7 +208,8 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     public synchronized void join(List<ClusterMember> existing) {
         for (ClusterMember member : existing) {
             if (member.id() != peerContext.self().memberId()) {
-                // As in etcd, each is a remote too. That only counts once the peer is removed.
+                // As in etcd, each member is also added as a remote, which is only used once its
+                // peer has been removed.
                 addRemote(member.id(), member.peerUrls());
                 add(member);
             }
@@ -262,6 +263,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         return null;
     }
 
+    /** Returns the metrics for messages from this sender. */
     public ReceiveMetrics received(long senderId) {
         Peer peer = peers.get(senderId);
         if (peer != null) {

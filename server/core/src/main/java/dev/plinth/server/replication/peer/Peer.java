@@ -37,7 +37,7 @@ public final class Peer {
     private volatile List<String> urlTexts;
 
     /**
-     * @param warmUpState that of this process
+     * @param warmUpState whether this process has finished its warm-up, which the member is told
      */
     Peer(
             long memberId,
@@ -121,17 +121,18 @@ public final class Peer {
     }
 
     /**
-     * Whether a process responds there, and not only something on the way, such as a proxy. A
-     * member that has just joined may not know this one yet. It reads no stream, but responds to
-     * requests.
+     * Whether the member itself responds at its address, and not only something on the way, such as
+     * a proxy. A member that has just joined may not know this one yet. It reads no stream, but
+     * responds to requests.
      */
     private boolean isReached() {
         return messageWriter.isOpen() || status.activeSinceNanos().isPresent();
     }
 
     /**
-     * If the append stream is open but full, the append must be dropped. Over another channel, it
-     * would overtake earlier ones.
+     * Sends a message over the message stream, or as a single request. Returns false if it is
+     * dropped. If the append stream is open but full, an append must be dropped. Over another
+     * channel, it would overtake earlier ones.
      */
     private boolean sendAside(Message message) {
         if (message.type() == MessageType.APP && appendWriter.isOpen()) {

@@ -8,7 +8,8 @@ import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.walio.io.Clock;
 
 /**
- * Shared by all parts of a peer.
+ * What the classes that talk to other members have in common: this member's identity, its way to
+ * open connections, and where their messages, metrics and log lines go.
  *
  * @param http sends single requests
  * @param receiver receives messages, and reports of lost ones

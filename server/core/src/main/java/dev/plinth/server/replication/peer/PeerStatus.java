@@ -58,7 +58,7 @@ final class PeerStatus {
         isRefusalLogged &= older;
     }
 
-    /** What its message stream has last said. */
+    /** Whether the member is still warming up, as its message stream has last said. */
     boolean isCold() {
         return isCold;
     }

@@ -12,8 +12,9 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends each message as a separate request, while a member has not opened its streams. At most four
- * requests are in progress and 64 messages are waiting. Any thread.
+ * Sends each raft message as a separate HTTP request, which etcd calls the pipeline, while a member
+ * has not opened its streams. At most four requests are in progress and 64 messages are waiting.
+ * Any thread.
  */
 final class Pipeline {
     private static final int UNDER_WAY_MAX = 4;

@@ -89,7 +89,8 @@ final class Prober {
             // They read their clock half a round trip ago. The result is negative if their clock is
             // ahead. Then the other member warns, as it probes us.
             Duration drift = Duration.between(theirs, ours).minusNanos((long) smoothedNanos / 2);
-            // The other clock was read at some time during the probe, so a slow one tells little.
+            // The other clock was read at some time during the probe, so a slow probe says little
+            // about its offset.
             if (took < DRIFT_MAX.toNanos()) {
                 metrics.clockIsAhead(Duration.between(ours, theirs).plusNanos(took / 2));
             }

@@ -4,8 +4,8 @@ import dev.plinth.server.replication.consensus.CommitTimes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides how fast a snapshot is sent, so that it takes the bandwidth that clients leave. One
- * thread.
+ * Decides how fast a snapshot is sent, so that it uses only the bandwidth that clients do not need.
+ * One thread.
  *
  * <p>It speeds up while commits take about as long as before the transfer, and slows down when they
  * take longer. The clients' load changes too, so every ten seconds it goes back to the lowest rate

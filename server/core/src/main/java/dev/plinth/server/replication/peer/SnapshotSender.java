@@ -17,9 +17,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends this member's state to one that is too far behind. It sends the length of raft's message,
- * the message and the database in a single chunked request, and only one such request per member at
- * a time.
+ * Sends a snapshot of this member's database to a member that is too far behind. It sends the
+ * length of raft's message, the message and the database in a single chunked request, and only one
+ * such request per member at a time.
  *
  * <p>It runs on a separate thread, as fast as the receiver, the disk and the rate limit allow. It
  * needs no memory beyond the socket's buffer. {@link SnapshotTransfer} resumes after a lost
@@ -37,7 +37,10 @@ public final class SnapshotSender {
     private final AtomicBoolean isUnderWay = new AtomicBoolean();
     private volatile @Nullable SnapshotTransfer transfer;
 
-    /** How long to wait after the last transfer; 0 unless this member's data has ended it. */
+    /**
+     * How long to wait after the last transfer; 0 unless it failed because of this member's own
+     * data.
+     */
     private volatile long pauseNanos;
 
     SnapshotSender(
@@ -90,8 +93,9 @@ public final class SnapshotSender {
     }
 
     /**
-     * raft asks for the next transfer as soon as it hears of a failure, and a damaged page, a
-     * failing disk or the alarm CORRUPT would end that too.
+     * Reports the result to raft, after a pause if this member's own data has made the transfer
+     * fail. raft asks for the next transfer as soon as it hears of a failure, and a damaged page, a
+     * failing disk or the alarm CORRUPT would end that one too.
      */
     private void endAfterPause(boolean isDelivered) {
         Runnable end =

@@ -14,9 +14,10 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends a pinned state. If the connection is lost, it asks the receiver how much has arrived and
- * continues from there. A receiver that keeps no parts, such as etcd, does not support this; raft
- * then requests another snapshot. Only for one thread, except for {@link #receiverReturned}.
+ * Sends one snapshot of the database to another member, over as many connections as that takes. If
+ * the connection is lost, it asks the receiver how much has arrived and continues from there. A
+ * receiver that keeps no parts, such as etcd, does not support this; raft then requests another
+ * snapshot. Only for one thread, except for {@link #receiverReturned}.
  */
 final class SnapshotTransfer {
     /**

@@ -60,7 +60,10 @@ final class StreamReader {
     /** How much may wait in raft's queue before we stop reading. */
     private static final long UNTAKEN_BYTES_MAX = 32L << 20;
 
-    /** Shorter reads do not count against that, since the length of the queue limits them. */
+    /**
+     * Shorter reads do not count against {@link #UNTAKEN_BYTES_MAX}, since the length of the queue
+     * limits them.
+     */
     private static final int COUNTED_BYTES_MIN = 512;
 
     private static final int READS_PER_TURN = 16;
@@ -172,7 +175,10 @@ final class StreamReader {
         private boolean isEnded;
         private boolean isOfOlderMember;
 
-        /** TLS may pass on more of what it has read, but our place in the stream is lost. */
+        /**
+         * Whether further bytes must be ignored. After an error, TLS may still pass on bytes that
+         * it has read, but our position in the stream is lost.
+         */
         private boolean isBroken;
 
         Attempt(PeerUrl url) {
@@ -230,7 +236,11 @@ final class StreamReader {
             }
         }
 
-        /** The refusal may begin while the stream is open. */
+        /**
+         * Closes the connection and returns true if the member runs etcd or Plinth up to 0.4.0, and
+         * such members are refused. That may begin while the stream is open, so each read checks
+         * it.
+         */
         private boolean refusesMember(ChannelHandlerContext context) {
             if (!isOfOlderMember || !gate.refusesOlderMembers()) {
                 return false;
@@ -297,7 +307,8 @@ final class StreamReader {
                 status.activate();
                 streamLog().info("established TCP streaming connection with remote peer");
                 if (HttpUtil.isTransferEncodingChunked(response)) {
-                    // It passes on the bytes that have come after the head.
+                    // ChunkReader decodes the body from here on. When the codec is removed, it
+                    // passes on the bytes that have come after the head.
                     context.pipeline().remove(HttpClientCodec.class);
                 }
             } else {

@@ -71,7 +71,10 @@ final class StreamWriter {
             drain();
         }
 
-        /** Bypasses the queue, which may drop messages. */
+        /**
+         * Tells the reader if this process has changed between cold and warm. This bypasses the
+         * queue, which may drop messages.
+         */
         private void sendWarmUpState() {
             if (isCold.getAsBoolean() != hasSaidCold) {
                 hasSaidCold = !hasSaidCold;
@@ -105,12 +108,16 @@ final class StreamWriter {
             try {
                 drain();
             } catch (RuntimeException | Error fault) {
-                // A message is lost, and no further task would come.
+                // The connection has to end, because a message is lost, and no further task would
+                // drain the queue.
                 lost(String.valueOf(fault));
             }
         }
 
-        /** Ends when the queue is empty, or goes on when the socket accepts more. */
+        /**
+         * Writes messages until the queue is empty or the socket is full. It is called again when
+         * the socket accepts more.
+         */
         private void drain() {
             ByteBuf burst = null;
             while (channel.isWritable()) {
@@ -136,7 +143,7 @@ final class StreamWriter {
             }
         }
 
-        /** A failure closes the connection. */
+        /** Writes a buffer as one chunk. A failure closes the connection. */
         private void write(ByteBuf burst) {
             metrics.sent(burst.readableBytes());
             chunks.write(burst, channel.voidPromise());

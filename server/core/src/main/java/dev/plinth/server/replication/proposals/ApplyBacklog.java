@@ -19,7 +19,7 @@ import java.util.List;
  * <p>Only for the raft loop. It costs one addition per entry.
  */
 public final class ApplyBacklog {
-    /** Counts until its last entry is applied. */
+    /** Entries that were appended together. Their bytes count until the last one is applied. */
     private static final class Batch {
         long lastIndex;
         long bytes;
@@ -79,7 +79,10 @@ public final class ApplyBacklog {
         return true;
     }
 
-    /** If not, only further appends can commit the backlog or replace it. */
+    /**
+     * Whether applying can shrink the backlog. If not, appends must be accepted beyond the limit,
+     * because only they can commit the backlog or replace it.
+     */
     private boolean canApply() {
         return node.appliedIndex() < node.committedIndex();
     }
@@ -108,7 +111,10 @@ public final class ApplyBacklog {
         }
     }
 
-    /** Its size after the last turn, if other stores share the memory. Any thread. */
+    /**
+     * The backlog's size after the last turn. It is only updated if other stores share the memory.
+     * Any thread.
+     */
     public long sharedBytes() {
         return publishedBytes;
     }

@@ -16,7 +16,7 @@ import java.util.function.Predicate;
 
 /**
  * The proposals of other members that wait to enter the log, in the order of their arrival. Like
- * this member's own, they wait while the log has no room or raft takes none.
+ * this member's own, they wait while the log has no room or raft takes no proposals.
  *
  * <p>raft does not repeat a proposal, and has no message to refuse one. So the client of a dropped
  * one learns nothing until its timeout. Each of them is counted and logged. Followers keep this
@@ -25,7 +25,7 @@ import java.util.function.Predicate;
  * <p>Only the raft loop uses this, except for {@link #dropped}.
  */
 public final class ForwardedProposals {
-    /** So much of forwarded proposals is a full batch. */
+    /** This many bytes of forwarded proposals make a full batch. */
     private static final long BATCH_BYTES = 1 << 20;
 
     /**
@@ -95,7 +95,10 @@ public final class ForwardedProposals {
         publish();
     }
 
-    /** Its sender proposes such a one again, so it must not enter the log, and is no loss. */
+    /**
+     * Whether a proposal is bound to another term than the current one. Its sender then proposes it
+     * again, so it must not enter the log, and does not count as dropped.
+     */
     private boolean isOfOtherTerm(Message proposal) {
         return proposal.term() != 0 && proposal.term() != node.term();
     }

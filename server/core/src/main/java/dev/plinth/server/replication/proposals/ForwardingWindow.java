@@ -15,7 +15,9 @@ public final class ForwardingWindow {
     /** Proposals that a broken connection has lost must not hold up others until they time out. */
     private static final long COUNTED_NANOS_MAX = 2_000_000_000L;
 
-    /** Counts until its last proposal has a result. */
+    /**
+     * Proposals that were forwarded together. Their bytes count until the last one has a result.
+     */
     private record Batch(long lastRequestId, long bytes, long sentNanos) {}
 
     private final LongPredicate isWaiting;

@@ -25,10 +25,13 @@ public final class ProposalPacer {
 
     static final int ROUNDS_PER_PERIOD = 1024;
 
-    /** A gap shortens the queues that it is measured by, so it must be longer than they are. */
+    /**
+     * The gap is this multiple of the queueing time. It must be the longer one, because a gap
+     * itself reduces the queueing time that is measured.
+     */
     private static final int GAP_PER_QUEUEING = 2;
 
-    /** The average gives the newest round one part in so many. */
+    /** In the moving average of the gap, the newest round has a weight of one divided by this. */
     private static final int SMOOTHING = 8;
 
     private static final long NONE = 0;

@@ -34,8 +34,9 @@ public final class ProposalQueue {
     private static final long APPEND_BYTES_MAX = 4L << 20;
 
     /**
-     * A follower forwards this part of its quota at a time. The leader keeps all of that for
-     * forwarded proposals, which is enough for four followers and their last entries.
+     * A follower has at most its quota divided by this on the way to the leader. The leader has the
+     * whole quota for forwarded proposals, which is enough for four followers, even if each exceeds
+     * its window with its last entry.
      */
     private static final int WINDOW_PARTS = 8;
 
@@ -66,7 +67,8 @@ public final class ProposalQueue {
                 new ForwardingWindow(waiters::isWaiting, () -> quota.limitBytes() / WINDOW_PARTS);
         this.isRemoved = isRemoved;
         this.clock = clock;
-        // The budget for requests has charged them, and is divided between stores already.
+        // The limit is the total of the process, not this store's share: the budget for requests
+        // has already charged these proposals, and that budget is divided between the stores.
         this.waitingBytesMax = quota.totalBytes();
     }
 

@@ -24,7 +24,9 @@ public final class ResponseBatcher implements Waiters {
     private final Waiters waiters;
     private final long[] ids = new long[GROUP_MAX];
 
-    /** Two threads may complete the same waiter, which only gets the first result. */
+    /**
+     * The held results. Two threads may complete the same waiter, which only gets the first result.
+     */
     private final AtomicReferenceArray<@Nullable ApplyResult> results =
             new AtomicReferenceArray<>(GROUP_MAX);
 

@@ -145,7 +145,7 @@ public final class WaitRegistry implements Waiters {
         return size;
     }
 
-    /** Gives back the room that a load has needed. */
+    /** Shrinks the empty hash tables that a burst of proposals has enlarged. */
     public void shrink() {
         for (Stripe stripe : stripes) {
             synchronized (stripe) {

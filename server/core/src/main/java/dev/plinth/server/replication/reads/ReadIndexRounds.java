@@ -20,8 +20,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets callers share requests to raft. All that arrived before a request was sent form a round. If
- * a request gets no response, we repeat it with a new id, and any response confirms the round.
+ * Lets concurrent linearizable reads share one of raft's ReadIndex requests. All callers that
+ * arrived before a request was sent form a round. If a request gets no response, we repeat it with
+ * a new id, and any response confirms the round.
  *
  * <p>A response contains what was committed at some time after its request was sent. So it confirms
  * its own round and earlier ones, and no later one. Ids expire with their round, so a delayed or
@@ -30,8 +31,9 @@ import org.jspecify.annotations.Nullable;
  * began.
  *
  * <p>Rounds overlap, so that a caller does not wait for a whole round trip before its own. They
- * keep a gap, because each one costs messages. The shortest recent round tells the distance. If it
- * is less than the least gap, there is one round at a time, and a slow one only means busy members.
+ * keep a gap, because each one costs messages. The shortest recent round shows how far apart the
+ * members are. If it is shorter than the minimum gap, only one round runs at a time, because a slow
+ * round then only means that the members are busy.
  *
  * <p>Only the raft loop uses this, except where a method says so.
  */
@@ -40,7 +42,7 @@ final class ReadIndexRounds {
     static final long GAP_NANOS_MIN = 500_000;
     static final long RETRY_NANOS = 500_000_000L;
 
-    /** The gap grows with the distance, to this part of a round. */
+    /** Between distant members, the gap is the duration of a round divided by this. */
     private static final int GAPS_PER_ROUND = 16;
 
     static final int ROUNDS_PER_PERIOD = 256;
@@ -136,6 +138,9 @@ final class ReadIndexRounds {
     }
 
     /**
+     * Repeats an overdue round, or begins a new one if that is due. Returns 0 if there was nothing
+     * to do.
+     *
      * @param term this member's term if it knows a leader, otherwise 0
      */
     int doWork(long term, long committedIndex, long nowNanos) {
@@ -158,7 +163,10 @@ final class ReadIndexRounds {
         return 1;
     }
 
-    /** One request is enough, because the response to the newest round confirms all of them. */
+    /**
+     * Asks again after a request got no response. One request is enough, because the response to
+     * the newest round confirms all of them.
+     */
     private void repeat(long term, long nowNanos) {
         slowRounds.increment();
         for (Round round : inFlight) {

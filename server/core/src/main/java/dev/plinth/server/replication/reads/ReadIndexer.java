@@ -25,7 +25,7 @@ public final class ReadIndexer {
     private final ReadIndexRounds leadership;
 
     /**
-     * @param rounds gets the rounds of reads
+     * @param rounds records the duration of each round of reads, for the explanation of slow calls
      * @param overlaps whether a round may begin before the previous one has ended
      */
     public ReadIndexer(

@@ -1,9 +1,9 @@
 package dev.plinth.server.replication.reads;
 
 /**
- * The shortest of the recent rounds between members. That is what the network and the disks need;
- * the rest is queueing. It is forgotten after one to two periods, in case the network changes. Not
- * thread-safe.
+ * Remembers the shortest of the recent round trips between members. That is what the network and
+ * the disks need; the rest is queueing. It is forgotten after one to two periods, in case the
+ * network changes. Not thread-safe.
  */
 public final class ShortestRound {
     private final int roundsPerPeriod;

@@ -116,7 +116,8 @@ public final class ClusterOperations implements ClusterCalls {
 
     @Override
     public CompletionStage<List<ClusterMember>> remove(long id) {
-        // The dependents may take long, so the checks run before them and after them.
+        // Removing the member from the keyspaces may take long, so the checks run before and after
+        // that.
         return checked(checks -> checks.checkRemove(id))
                 .thenCompose(_ -> dependents.remove(id, () -> removeNow(id)));
     }
@@ -137,7 +138,8 @@ public final class ClusterOperations implements ClusterCalls {
         return promoteAsLeader(id)
                 .exceptionallyCompose(failure -> {
                     RefusedException reason = RefusedException.of(failure);
-                    // The leader asks its dependents too, but its response cannot name them.
+                    // The leader asks the keyspaces too, but its response cannot name those that
+                    // refuse. So this member asks them first.
                     return reason.error() == EtcdError.NOT_LEADER
                             ? askDependents(id).thenCompose(_ -> leader.promote(id, token))
                             : CompletableFuture.failedStage(reason);
@@ -165,7 +167,10 @@ public final class ClusterOperations implements ClusterCalls {
                         _ -> change(ConfChangeType.ADD_NODE, id, MemberJson.writePromotion(id)));
     }
 
-    /** Other ids get the usual errors from the log. */
+    /**
+     * Asks the keyspaces whether a learner may be promoted. For any other id this passes, so that
+     * applying the change returns the usual error.
+     */
     private CompletionStage<Void> askDependents(long learnerId) {
         ClusterMember known = cluster.get().members().get(learnerId);
         return known != null && known.isLearner() ? dependents.checkPromotion(learnerId) : passed();

@@ -17,8 +17,9 @@ import java.util.concurrent.CompletableFuture;
  * itself. An etcd or release 0.4.0 does not, so after a while a trusted voter asks for the
  * leadership.
  *
- * <p>Suspects that are a majority of the voters do not make way, since their accuser may be the one
- * with the wrong keys. They do not take the leadership from it either.
+ * <p>A <em>suspect</em> is a member that the alarm CORRUPT says may have wrong keys. If most voters
+ * are suspects, they do not give up the leadership, since the member that has accused them may be
+ * the one with the wrong keys. They do not take the leadership from that member either.
  *
  * <p>The pause between attempts grows, because a successor that is damaged hands the leadership
  * back.
@@ -133,7 +134,7 @@ public final class CorruptionHandover {
         }
     }
 
-    /** Nobody waits for the result, since the next turn sees who leads. */
+    /** Starts a transfer. Nobody waits for the result, since the next turn sees who leads. */
     private void transferTo(long id) {
         member.transferLeadership(id).toCompletableFuture().cancel(false);
     }

@@ -25,7 +25,8 @@ import java.util.stream.LongStream;
  *
  * @param peers knows which members are connected, and which are cold
  * @param isSuspect whether a member may have wrong keys
- * @param fit asks the steward's rules which members are fit to lead; soon completes
+ * @param fit asks the steward's rules which members are fit to lead; the stage completes within a
+ *     fraction of a second
  */
 public record SuccessorFinder(
         ConsensusMember member,
@@ -39,11 +40,12 @@ public record SuccessorFinder(
     private static final long WARM_VOTER_NANOS = 50_000_000L;
 
     /**
-     * Completes on the raft loop; empty if no other voter is connected. A voter that is {@linkplain
-     * #isDoubted doubted} is only chosen if no other has caught up, and a cold one only if no warm
-     * one is as good.
+     * Chooses the successor. The result completes on the raft loop, and is empty if no other voter
+     * is connected. A voter that is {@linkplain #isDoubted doubted} is only chosen if no other has
+     * caught up, and a cold one only if no warm one is as good.
      *
-     * @param tried the last successor, which comes after its equals; 0 for none
+     * @param tried the target of the last attempt, which is only chosen if no other voter is as
+     *     good; 0 for none
      */
     public CompletableFuture<OptionalLong> choose(long tried) {
         long committed = member.committedIndex();
@@ -82,8 +84,8 @@ public record SuccessorFinder(
 
     /**
      * Whether a member belongs to the side that should not lead. Usually that is the suspects. But
-     * a leader that runs etcd names all who differ from it, so if most voters are suspects, their
-     * accuser is more likely to be wrong than they are.
+     * a leader that runs etcd raises the alarm for all members that differ from it, so if most
+     * voters are suspects, their accuser is more likely to be wrong than they are.
      */
     boolean isDoubted(long id) {
         return isSuspect.test(id) != areMostVotersSuspects();
@@ -122,7 +124,7 @@ public record SuccessorFinder(
         return awaitApplied(committed + 1, PROBE_NANOS);
     }
 
-    /** Completes at the first tick after the time if the entry is not applied by then. */
+    /** Completes when the entry is applied, or at the first tick after the time limit. */
     private CompletionStage<Void> awaitApplied(long index, long nanos) {
         CompletableFuture<Void> ended = new CompletableFuture<>();
         member.awaitApplied(
@@ -152,6 +154,10 @@ public record SuccessorFinder(
                 .toCompletableFuture();
     }
 
+    /**
+     * Applies the rule to raft's status, and again after a moment if it chose a cold voter although
+     * a warm one is connected.
+     */
     private CompletionStage<OptionalLong> inspectTwiceIfCold(Function<Status, OptionalLong> rule) {
         return inspect(rule)
                 .thenCompose(first ->

@@ -11,7 +11,10 @@ import java.util.function.Consumer;
  * link heartbeats, which only keep the connection alive, but passes on each {@link WarmUpNotice}.
  */
 public final class MessageDecoder implements StreamDecoder {
-    /** Enough for all messages that consist of numbers. */
+    /**
+     * Messages up to this size are read into a reused array. That covers all that have only numeric
+     * fields.
+     */
     static final int SHORT_BYTES = 128;
 
     private final SplitFieldReader frames;
@@ -60,7 +63,7 @@ public final class MessageDecoder implements StreamDecoder {
             if (!message.context().isEmpty()
                     || message.entries().size() + message.responses().size() > 0
                     || message.snapshot() != null) {
-                // It refers to the array.
+                // The message refers to the array, so that cannot be reused.
                 shortBytes = new byte[SHORT_BYTES];
                 parser = new MessageParser(shortBytes);
             }

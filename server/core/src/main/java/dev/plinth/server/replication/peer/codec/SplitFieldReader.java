@@ -11,9 +11,13 @@ import org.jspecify.annotations.Nullable;
  * peer claims.
  */
 public final class SplitFieldReader {
+    /** How much to allocate for a payload before its bytes have arrived. */
     private static final int FIRST_BYTES = 64 << 10;
 
-    /** The same for a member that this one has dialled: any entry within the default limit. */
+    /**
+     * The first allocation for a stream from a member that this one has dialled. It holds any entry
+     * within the default request limit.
+     */
     private static final int MEMBER_FIRST_BYTES = 2 << 20;
 
     private static final byte[] NOTHING = {};
@@ -26,8 +30,8 @@ public final class SplitFieldReader {
     private int payloadLength = -1;
 
     /**
-     * How much to allocate on the peer's word: little, or twice what it has already sent in one
-     * payload.
+     * How much to allocate only because the peer announces a length: one of the two constants
+     * above, or twice what it has already sent in one payload.
      */
     private int trustedBytes = FIRST_BYTES;
 

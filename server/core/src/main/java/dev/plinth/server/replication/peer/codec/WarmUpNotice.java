@@ -4,9 +4,9 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 
 /**
- * Tells the reader of a message stream that the writer's process is cold, or has become warm. It is
- * a link heartbeat with a number in {@link Message#rejectHint}, so etcd and older releases drop it.
- * The writer of a new stream counts as warm until it says otherwise.
+ * Tells the reader of a message stream that the writer's process is still warming up (cold), or has
+ * finished that (warm). It is a link heartbeat with a number in {@link Message#rejectHint}, so etcd
+ * and older releases drop it. The writer of a new stream counts as warm until it says otherwise.
  */
 public final class WarmUpNotice {
     private static final long COLD = 1;

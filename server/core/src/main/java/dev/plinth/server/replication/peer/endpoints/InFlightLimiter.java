@@ -4,11 +4,18 @@ import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
-/** Limits the calls in flight. The others get their places in order. Thread-safe. */
+/**
+ * Limits how many lease requests {@link LeaderLeases} has in flight to the leader. Each needs a
+ * <em>place</em>, and the others wait for one in order. A call whose response is overdue may
+ * <em>step aside</em>: it stays in flight, but gives its place to the next call. Thread-safe.
+ */
 final class InFlightLimiter {
     /** A call that may have to wait. */
     interface Waiter {
-        /** It has a place in this window now. Must neither block nor leave within this call. */
+        /**
+         * Tells the call that it has a place in this limiter now. This method must neither block
+         * nor call {@link InFlightLimiter#leave}.
+         */
         void admitted(InFlightLimiter window);
     }
 
@@ -33,7 +40,7 @@ final class InFlightLimiter {
 
     /** The place that a call has got, if it may give that up before it ends. */
     final class Place {
-        // Guarded by the window.
+        // Guarded by the limiter's lock.
         private boolean isAside;
         private boolean isLeft;
         private boolean isOverdue;
@@ -46,8 +53,9 @@ final class InFlightLimiter {
         }
 
         /**
-         * Lets the next call in, unless too many have done so. If no call was answered promptly
-         * since the last try, only a few may: more calls would not help a slow receiver.
+         * Gives this place to the next call, unless too many calls have stepped aside already. If
+         * no call was answered promptly since the last try, only a few may: more calls would not
+         * help a slow receiver.
          */
         void stepAside() {
             synchronized (InFlightLimiter.this) {
@@ -72,7 +80,10 @@ final class InFlightLimiter {
             }
         }
 
-        /** Call this instead of {@link #leave}. */
+        /**
+         * Ends the call, and gives its place back unless it has stepped aside. Call this instead of
+         * {@link #leave}.
+         */
         void ended() {
             synchronized (InFlightLimiter.this) {
                 isLeft = true;

@@ -40,7 +40,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each request in flight needs a connection, and a handshake holds up the loop that carries raft
  * messages. So their number is limited, and the others wait. Each kind of request has its own limit
- * for each leader, so that neither questions nor a dead leader hold up renewals.
+ * for each leader, so that neither requests for the remaining time nor a dead leader hold up
+ * renewals.
  */
 public final class LeaderLeases implements LeaseCalls {
     /** etcd's error of a member that is not the leader, and so does not know the remaining time. */
@@ -52,16 +53,24 @@ public final class LeaderLeases implements LeaseCalls {
 
     /**
      * The leader answers the renewal of an expired lease only once that is revoked. After this
-     * time, a renewal lets the next one in, so that a mass expiry does not end healthy leases. If
-     * it may not, it tries again at this interval.
+     * time, a renewal gives its place in the {@link InFlightLimiter} to the next one, so that a
+     * mass expiry does not end healthy leases. If the limiter does not allow that, it tries again
+     * at this interval.
      */
     private static final long OVERDUE_NANOS = 250_000_000L;
 
     private enum Kind {
-        /** Enough for 5,000 renewals per second with a round trip of 50 ms. */
+        /**
+         * Renews a lease. The limit is enough for 5,000 renewals per second with a round trip of 50
+         * ms.
+         */
         RENEWAL("/leases", 256, 1024),
+        /** Asks for a lease's remaining time, without its keys. */
         TIME("/leases/internal", 64, 0),
-        /** Few, because the leader's budget does not count these responses. */
+        /**
+         * Asks for a lease's keys. Only a few may be in flight, because the leader's memory budget
+         * does not count these responses.
+         */
         KEYS("/leases/internal", 4, 0);
 
         final String path;
@@ -218,8 +227,9 @@ public final class LeaderLeases implements LeaseCalls {
                 window.leave();
                 attempt();
             } else {
-                // A timeout costs the connection. With only the time that is left, all attempts
-                // from a long queue would end so.
+                // The attempt gets the full time, even beyond the deadline. A timeout closes the
+                // connection, and with only the time that is left, all attempts from a long queue
+                // would time out.
                 send(window, ATTEMPT_NANOS_MAX);
             }
         }
@@ -263,8 +273,8 @@ public final class LeaderLeases implements LeaseCalls {
         }
 
         /**
-         * A leader may just be far away. So an attempt goes on while there is no other leader or
-         * URL to try.
+         * How much longer an attempt may wait after its timeout. A leader may just be far away, so
+         * the attempt goes on while there is no other leader or URL to try.
          */
         private long moreNanos() {
             long leaderId = member.leaderId();
@@ -281,7 +291,8 @@ public final class LeaderLeases implements LeaseCalls {
                 return;
             }
             try {
-                // The place stays taken, so that bodies do not pile up before the pool.
+                // The place stays taken until a thread of the pool is free, so that response bodies
+                // do not pile up in its queue.
                 reads.execute(() -> {
                     place.ended();
                     received(response);

@@ -39,7 +39,7 @@ public enum PeerRoute {
     /** What this member tells the stewards of the others. */
     STATE(Route.to(Access.ANYBODY, "/plinth/state")),
 
-    /** Whether this member can have keyspaces, and how its replica of one is. */
+    /** Whether this member can have keyspaces, and the state of its replica of one. */
     CATALOG(Route.to(Access.ANYBODY, "/plinth/catalog")),
     /** Which replicas of keyspaces run here, lead, and have caught up. */
     REPLICAS(Route.to(Access.ANYBODY, "/plinth/replicas")),

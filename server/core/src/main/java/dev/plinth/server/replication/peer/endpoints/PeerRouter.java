@@ -15,7 +15,7 @@ import java.util.EnumMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the endpoint for a request, using {@link PeerRoute}. */
+/** Finds the endpoint for an HTTP request on the peer port, using {@link PeerRoute}. */
 public final class PeerRouter implements PeerRequests {
     /** Handles the requests for one path, or for everything below a path. */
     public interface Endpoint {
@@ -114,7 +114,7 @@ public final class PeerRouter implements PeerRequests {
             return RequestBody.ignored(() -> exchange.refuse(412, refusal));
         }
         if (!exchange.headers().contains(PeerHeaders.ACCESS) && gate.refusesOlderMembers()) {
-            // With these words, the sender logs a warning.
+            // This text makes the sender log a warning.
             return RequestBody.ignored(
                     () -> exchange.refuse(412, PeerHeaders.INCOMPATIBLE_VERSION));
         }

@@ -66,8 +66,8 @@ final class RaftEndpoint implements PeerRouter.Endpoint {
         if (isTaken) {
             exchange.done();
         } else {
-            // Not 403, even if the gate refuses it: a sender takes that to mean that it was removed
-            // from the cluster, and stops. etcd responds with 500 too.
+            // Not 403, even if the filter refuses the message: a sender takes that to mean that it
+            // was removed from the cluster, and stops. etcd responds with 500 too.
             exchange.refuseAndClose(500, "error processing raft message");
         }
     }

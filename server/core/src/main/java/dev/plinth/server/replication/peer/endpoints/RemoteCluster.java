@@ -19,7 +19,8 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the members of a cluster about it. Blocks, so use it only at start or on background threads.
+ * Asks other members over their peer ports for the cluster's members, versions and hashes. Blocks,
+ * so use it only at start or on background threads.
  */
 public final class RemoteCluster {
     private static final int RESPONSE_BYTES_MAX = 1 << 20;

@@ -16,7 +16,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A connection that carries one request of {@link PeerHttp} at a time. Only for its event loop. */
+/**
+ * The Netty handler of an outgoing connection to another member, which carries one request of
+ * {@link PeerHttp} at a time. Only for its event loop.
+ */
 final class CallingConnection extends SimpleChannelInboundHandler<HttpObject> {
     /** The connection has ended before any part of the response arrived. */
     static final class Unheard extends IOException {
@@ -93,8 +96,8 @@ final class CallingConnection extends SimpleChannelInboundHandler<HttpObject> {
             result = null;
             head = null;
             body = new ByteArrayOutputStream();
-            // A starting member refuses most requests, and one of 0.3.0 goes on refusing them on
-            // the connections from that time.
+            // A connection is only kept if its request was served. A starting member refuses most
+            // requests, and release 0.3.0 goes on refusing them on the connections from that time.
             boolean isServed =
                     (response.status() == 200 || isUnknownLease(response)) && !awaited.isDone();
             if (mayKeep && isServed && HttpUtil.isKeepAlive(known)) {
@@ -106,7 +109,10 @@ final class CallingConnection extends SimpleChannelInboundHandler<HttpObject> {
         }
     }
 
-    /** Any client can cause this response, and must not cause a handshake with each one. */
+    /**
+     * Whether the response says that a lease does not exist. Any client can cause that, so it must
+     * not cost the connection and a new handshake.
+     */
     private static boolean isUnknownLease(PeerHttp.Response response) {
         return response.status() == 404 && response.text().equals("lease not found");
     }

@@ -17,7 +17,7 @@ public final class IdleConnections {
 
     private record Idle(PeerUrl url, Channel channel, Future<?> expiry) {}
 
-    /** The most recent first, so that those which a burst has left behind expire. */
+    /** The most recent first, so that the extra connections from a burst stay unused and expire. */
     private final Deque<Idle> all = new ArrayDeque<>();
 
     synchronized void add(PeerUrl url, Channel channel) {

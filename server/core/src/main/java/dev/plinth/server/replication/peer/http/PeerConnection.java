@@ -18,10 +18,10 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An accepted connection. It passes each request to its endpoint, and the body to the handler that
- * the endpoint returns. If nothing arrives for too long, the connection is closed, unless this
- * member still has to respond to a request or is writing a stream. It stops reading while the peer
- * does not accept what was sent. Only for the event loop.
+ * The Netty handler of a connection that the peer port has accepted. It passes each request to its
+ * endpoint, and the body to the handler that the endpoint returns. If nothing arrives for too long,
+ * the connection is closed, unless this member still has to respond to a request or is writing a
+ * stream. It stops reading while the peer does not accept what was sent. Only for the event loop.
  */
 public final class PeerConnection extends ChannelInboundHandlerAdapter {
     private final PeerRequests requests;

@@ -19,11 +19,12 @@ import org.jspecify.annotations.Nullable;
  * Opens HTTP/1.1 connections to members.
  *
  * @param group the event loops
- * @param connector has the matching types of sockets
+ * @param connector opens the sockets, of a type that fits the event loops
  * @param tls for https URLs; null if there are no TLS settings
  * @param timeouts when to close an idle stream
  * @param pathPrefix precedes the path of each request
- * @param shared the idle connections of all its users that keep some; null if each has its own
+ * @param shared one pool of idle connections for all {@link PeerHttp} objects on this dialer; null
+ *     if each has its own
  */
 public record PeerDialer(
         EventLoopGroup group,

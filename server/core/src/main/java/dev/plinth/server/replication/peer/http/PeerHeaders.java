@@ -62,7 +62,10 @@ public final class PeerHeaders {
                         .collect(Collectors.joining(",")));
     }
 
-    /** Anybody with permission to change members can store a URL that no header may contain. */
+    /**
+     * Whether a URL may appear in a header. Anybody with permission to change members can store one
+     * that may not.
+     */
     private static boolean isValid(String url) {
         return url.chars().allMatch(c -> c > ' ' && c < 0x7f);
     }

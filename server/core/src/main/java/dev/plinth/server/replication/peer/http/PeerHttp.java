@@ -137,7 +137,10 @@ public final class PeerHttp {
         return new Exchange(url, request, bytesMax);
     }
 
-    /** Callers would take such a 404 for the endpoint's own, such as "lease not found". */
+    /**
+     * Whether the member does not serve the dialer's path prefix at all. Callers would take such a
+     * 404 for the endpoint's own, such as "lease not found".
+     */
     private boolean isOutsideOfPrefix(Response response) {
         return response.status() == 404
                 && !dialer.pathPrefix().isEmpty()
@@ -199,7 +202,8 @@ public final class PeerHttp {
                 return;
             }
             if (idle != null) {
-                // The others have probably gone silent too, and each would cost a timeout.
+                // The other idle connections to this URL have probably gone silent too, and each
+                // would cost a timeout.
                 idle.closeAll(url);
             }
             result.completeExceptionally(

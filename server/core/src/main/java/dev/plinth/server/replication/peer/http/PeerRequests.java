@@ -2,7 +2,7 @@ package dev.plinth.server.replication.peer.http;
 
 import dev.plinth.server.observability.Log;
 
-/** Handles requests on accepted connections. */
+/** Handles the HTTP requests that other members send to the peer port. */
 public interface PeerRequests {
     /** Starts handling a request, on the connection's event loop. */
     RequestBody route(PeerExchange exchange);
