@@ -4,12 +4,16 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Finds the moment at which one of the JVM's compilers has done its urgent work. From then on it
- * compiles rare paths for hours, and should only get time that no request wants. A priority cannot
- * be raised again without privileges, so it must not fall while the hot paths still wait.
+ * Lowers the priority of one of the JVM's JIT compiler threads once it has done its urgent work.
+ * From then on it compiles rare paths for hours, and should only get time that no request wants. A
+ * priority cannot be raised again without privileges, so it must not fall while the hot paths still
+ * wait.
  */
 public final class CompilerIdleDetector {
-    /** One look could fall between two methods. */
+    /**
+     * The compiler must be idle at this many checks in a row, because a single check could fall
+     * between two compilations.
+     */
     static final int IDLE_LOOKS = 3;
 
     private final LongSupplier operations;
@@ -30,7 +34,10 @@ public final class CompilerIdleDetector {
         this.lower = lower;
     }
 
-    /** Looks once. Returns true when it has lowered the compiler; do not call it again then. */
+    /**
+     * Checks once. Returns true when it has lowered the compiler's priority; do not call it again
+     * then.
+     */
     public boolean turn() {
         boolean isIdle = operations.getAsLong() >= operationsMin && !isBusy.getAsBoolean();
         idleLooks = isIdle ? idleLooks + 1 : 0;

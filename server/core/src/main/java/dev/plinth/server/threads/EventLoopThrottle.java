@@ -9,12 +9,13 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Lets a group of connections do only a few steps of some kind before their event loop looks at its
- * other sockets again. The rest wait in the order of their arrival.
+ * Limits how many steps of one kind, such as TLS handshakes, a group of connections may take in one
+ * round of a Netty event loop. The loop then looks at its other sockets again. Further steps wait
+ * in the order of their arrival.
  *
  * <p>This is for work that the scheduler cannot see, such as handshakes and invalid requests.
  * Hundreds of those would make each round of the loop long, and any other call needs several
- * rounds. Each loop has its own line, and is the only thread to use it.
+ * rounds. Each loop has its own queue, and is the only thread to use it.
  */
 public final class EventLoopThrottle {
     private final int perRound;
@@ -34,10 +35,11 @@ public final class EventLoopThrottle {
     }
 
     /**
-     * Returns false if the step must wait. Call this on the loop.
+     * Asks for permission to take a step now. Returns false if the step must wait. Call this on the
+     * loop.
      *
-     * @param step runs after that wait, and has the turn then. It returns false if its connection
-     *     has closed, and does not count then
+     * @param step runs after that wait, and may take the step then. It returns false if its
+     *     connection has closed, and does not count then
      */
     public boolean take(ScheduledExecutorService loop, BooleanSupplier step) {
         return lines.computeIfAbsent(loop, Line::new).take(step);
@@ -47,7 +49,10 @@ public final class EventLoopThrottle {
         private final ScheduledExecutorService loop;
         private final ArrayDeque<BooleanSupplier> waiting = new ArrayDeque<>();
 
-        /** Zero from the last step of a round until the waiting ones of the next have run. */
+        /**
+         * How many steps may still be taken without waiting. It is zero from the last step of a
+         * round until the waiting steps of the next round have run.
+         */
         private long left = perRound;
 
         private long endNanos;
@@ -69,7 +74,8 @@ public final class EventLoopThrottle {
             left = steps;
             if (steps == 0) {
                 endNanos = clock.getAsLong();
-                // A plain task could run at once after this one, without a look at the sockets.
+                // The next round is scheduled, because a plain task could run right after this one,
+                // before the loop has looked at its sockets.
                 var _ = loop.schedule(this::nextRound, 0, TimeUnit.NANOSECONDS);
             }
         }

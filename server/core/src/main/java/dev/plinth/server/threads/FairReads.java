@@ -10,7 +10,8 @@ import io.netty.channel.RecvByteBufAllocator;
 import io.netty.util.UncheckedBooleanSupplier;
 
 /**
- * Limits how long an event loop works for one connection before it serves the next one.
+ * A Netty receive buffer allocator that limits how long an event loop works for one connection
+ * before it serves the next one.
  *
  * <p>A loop reads once from each connection in turn. How much it may read depends on how long it
  * took to handle the previous data. Most bytes cost nanoseconds, but a client can pack hundreds of

@@ -37,7 +37,10 @@ public final class ThreadPools {
         return ending("transfers", Executors.newCachedThreadPool(patient("transfer-")));
     }
 
-    /** The same for keyspaces, whose snapshots must give way to the calls of the others. */
+    /**
+     * Threads for the snapshots of keyspaces. They have a lower priority, so that they give way to
+     * the calls of other keyspaces.
+     */
     public ExecutorService backgroundTransfers() {
         ThreadFactory threads = named("transfer-");
         return ending(

@@ -14,36 +14,51 @@ import java.util.function.LongSupplier;
  * works without this, so failures are only logged.
  */
 public final class ThreadScheduling {
-    /** Leaves the compiler a fifth of the share that another thread has of a busy core. */
+    /**
+     * The optimizing compiler's nice value after a start. It leaves the compiler a fifth of the
+     * share that another thread has of a busy core.
+     */
     private static final int COMPILER_NICE = 7;
 
-    // For a compiler whose work no request waits for.
+    // The compilers' final nice values, once no request waits for their work.
     private static final int SETTLED_QUICK_NICE = 10;
     private static final int SETTLED_OPTIMIZING_NICE = 15;
 
     private static final String QUICK = "C1 Compiler";
     private static final String OPTIMIZING = "C2 Compiler";
 
-    /** Leaves the threads that write the files a third. */
+    /**
+     * The nice value of the threads that write files in the background. It leaves them a third of
+     * another thread's share.
+     */
     private static final int WRITER_NICE = 5;
 
-    // A short slice lasts for a whole turn of a socket's thread, and is below the kernel's default
-    // for two cores. A long one is barely longer: a thread that cannot interrupt it has to wait for
-    // its end, even while another core is idle.
+    // The time slices that threads ask Linux for. A thread with a shorter slice may preempt one
+    // with a longer slice. The short slice lasts for a whole turn of a socket's thread, and is
+    // below the kernel's default for two cores. The long one is barely longer, because a thread
+    // that cannot preempt it has to wait for its end, even while another core is idle.
     private static final long SHORT_SLICE_NANOS = 1_000_000;
     private static final long LONG_SLICE_NANOS = 1_100_000;
 
-    /** The last one collects garbage. */
+    /**
+     * The threads that requests wait for, which get the short slice. The last one collects garbage.
+     */
     private static final List<String> URGENT =
             List.of("raft-loop", "wal-writer", "apply-loop", "VM Thread");
 
-    /** Not the quick compiler: after a start, requests are interpreted until it is done. */
+    /**
+     * The threads with background work, which get the long slice. The quick compiler is not among
+     * them, because after a start, requests are interpreted until it is done.
+     */
     private static final List<String> PATIENT =
             List.of(OPTIMIZING, "committer", "compactor", "wal-filler", "scrub", "backup-");
 
     private static final List<String> WRITERS = List.of("committer", "wal-filler");
 
-    /** The compilers outlive a member that starts again, and must not be lowered twice. */
+    /**
+     * The compilers that have their final priority. They outlive a member that starts again, and
+     * must not be lowered twice.
+     */
     private static final Set<String> SETTLED = ConcurrentHashMap.newKeySet();
 
     private static final ThreadLocal<Boolean> IS_LOWERED = ThreadLocal.withInitial(() -> false);
@@ -60,10 +75,12 @@ public final class ThreadScheduling {
     }
 
     /**
-     * Both compilers, which end at nice 10 and 15. Only if the member has the process to itself.
+     * Returns a detector for each compiler, which lowers it to nice 10 or 15 once it is idle. Use
+     * this only if the member has the process to itself.
      */
     public static List<CompilerIdleDetector> compilers(LongSupplier operations, Log log) {
-        // On one core, the launcher makes them wait much longer, so an idle one may not have begun.
+        // On one core, the launcher makes the compilers wait much longer, so an idle one may not
+        // have begun its work.
         return Runtime.getRuntime().availableProcessors() == 1
                 ? List.of()
                 : List.of(
@@ -113,7 +130,9 @@ public final class ThreadScheduling {
         }
     }
 
-    /** Synchronized, because it reads a priority and then sets it. */
+    /**
+     * Adds to a compiler's nice value. Synchronized, because it reads a priority and then sets it.
+     */
     private static synchronized void lower(String compiler, int steps, Log log) {
         try {
             var _ = TimeSlices.set(List.of(compiler), LONG_SLICE_NANOS);
@@ -136,12 +155,18 @@ public final class ThreadScheduling {
         }
     }
 
-    /** Wraps all the work of a thread that requests wait for, and that may start at any time. */
+    /**
+     * Wraps a thread's whole work, so that the thread first asks for the short time slice. Use this
+     * for a thread that requests wait for, and that may start at any time.
+     */
     public static Runnable urgently(Runnable work) {
         return withSlice(SHORT_SLICE_NANOS, work);
     }
 
-    /** The same for a thread with long work, which would inherit the slice of a socket's thread. */
+    /**
+     * Wraps a thread's whole work, so that the thread first asks for the long time slice. It would
+     * otherwise inherit the short one if a socket's thread has started it.
+     */
     public static Runnable patiently(Runnable work) {
         return withSlice(LONG_SLICE_NANOS, work);
     }

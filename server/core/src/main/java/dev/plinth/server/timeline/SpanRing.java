@@ -6,11 +6,12 @@ import java.util.Collections;
 import java.util.List;
 
 /**
- * The latest spans of one kind of work, in a ring. Times are monotonic nanoseconds.
+ * A ring buffer of the latest time spans in which a member did one kind of work, such as syncing
+ * the log. It is one track of a {@link Timeline}. Times are monotonic nanoseconds.
  *
  * <p>One thread at a time writes, in the order of the spans' ends. That costs four stores and no
  * allocation. Any thread may read, and never delays the writer: it checks after each span that the
- * writer has not come round to it.
+ * writer has not overwritten it.
  *
  * <p>The ring begins small, and doubles while it would otherwise lose a span of the last minute.
  */
@@ -147,7 +148,7 @@ public final class SpanRing {
                 found.add(new Span(value, begin, end));
             }
         }
-        // It may have ended since the first line.
+        // The running span may have ended since this method read it.
         boolean isFound = !found.isEmpty() && found.getFirst().beginNanos() == since;
         Collections.reverse(found);
         if (since != IDLE && since <= toNanos && !isFound) {

@@ -1,7 +1,9 @@
 package dev.plinth.server.timeline;
 
 /**
- * What a member's loops have done lately. Each track has one writer.
+ * Records when a member's loops did what, so that a slow call can be explained afterwards. Each
+ * component is a <em>track</em> of recent time spans, and has one writer. Below, "it" is the
+ * member, and "with" names the value that each span carries.
  *
  * @param appended when it appended entries as the leader, with the last index
  * @param received when it got entries from a leader, with the last index
@@ -29,13 +31,13 @@ public record Timeline(
         SpanRing checkpoints,
         SpanRing compaction,
         SpanRing filling) {
-    /** A thread that is this late has not just waited its turn for a core. */
+    /** From this delay on, a thread counts as late. An ordinary wait for a core is shorter. */
     public static final long LATE_NANOS = 10_000_000;
 
     private static final int BATCH_BITS = 10;
     private static final int BACKGROUND_BITS = 8;
 
-    /** An empty one. It grows to 200 KB under load. */
+    /** Creates an empty timeline. It grows to 200 KB under load. */
     public Timeline() {
         this(
                 new SpanRing(BATCH_BITS),

@@ -24,11 +24,11 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Runs members under every kind of load for a few seconds: one that is alone, at its first start
- * and after a restart, and a cluster of three. All serve clients with and without mutual TLS, and
- * use it between peers. The virtual machine records which classes they need and which of their
- * methods are hot. The launcher makes it save this profile. A server that starts with the profile
- * is ready sooner, and is fast sooner.
+ * The main class of {@code plinth train}. It runs members under every kind of load for a few
+ * seconds: one that is alone, at its first start and after a restart, and a cluster of three. All
+ * serve clients with and without mutual TLS, and use it between peers. The virtual machine records
+ * which classes they need and which of their methods are hot. The launcher makes it save this
+ * profile. A server that starts with the profile is ready sooner, and is fast sooner.
  *
  * <p>The load runs in another process. Every server would otherwise load the classes of its
  * clients, and compile their methods.
@@ -110,7 +110,7 @@ public final class TrainingRun {
             String folder, Iterator<Integer> ports, String loadPath, String loadClass)
             throws Exception {
         String allJars = System.getProperty("java.class.path") + ":" + loadPath;
-        // A class literal would put the class into the cache.
+        // The class is named by a string, because a class literal would put it into the AOT cache.
         if (run(
                         allJars,
                         TrainingRun.class.getPackageName() + ".TrainingCertificates",
@@ -126,8 +126,9 @@ public final class TrainingRun {
                 putKey(alone);
             }
         }
-        // A first start through the real main method, so that the profile covers it and the
-        // first calls of the warm-up. The rest of that would compete with the load.
+        // A first start through the real main method, so that the profile covers it and the first
+        // calls of the warm-up. The rest of the warm-up is turned off, because it would compete
+        // with the load.
         System.setProperty(WarmUp.MILLICORES, "0");
         List<String> command = new ArrayList<>(List.of("server"));
         command.addAll(alone.flags(folder + "/alone", folder, List.of(alone)));
@@ -158,7 +159,10 @@ public final class TrainingRun {
         return code;
     }
 
-    /** A server optimizes a method early only if this process has finished optimizing it. */
+    /**
+     * Waits until the JIT compilers are idle. A server that starts with the profile optimizes a
+     * method early only if this process has finished optimizing it.
+     */
     private static void awaitCompilers() throws InterruptedException {
         CompilationMXBean compilers = ManagementFactory.getCompilationMXBean();
         long millis = 0;
@@ -184,7 +188,10 @@ public final class TrainingRun {
         return EmbeddedMember.start(flags, quiet, () -> Runtime.getRuntime().halt(1));
     }
 
-    /** Gives the restart something to read. A plain socket needs no classes of a client. */
+    /**
+     * Puts a key, so that the restart has something to read. It uses a plain socket, to keep a
+     * client's classes out of the AOT cache.
+     */
     private static void putKey(Address member) throws IOException {
         String body = "{\"key\":\"aw==\"}";
         String request =
@@ -216,7 +223,10 @@ public final class TrainingRun {
         return new ProcessBuilder(command).inheritIO().start().waitFor();
     }
 
-    /** The launcher may name its folder by a file descriptor, which a child does not inherit. */
+    /**
+     * Makes a path usable for a child process. The launcher may name its folder by a file
+     * descriptor, which a child does not inherit.
+     */
     private static String forChild(String path) {
         return path.replace("/proc/self/", "/proc/" + ProcessHandle.current().pid() + "/");
     }

@@ -130,12 +130,15 @@ public final class Applier {
         this.recorder = recorder;
     }
 
-    /** See {@link TxnExecutor#showLeasesIf}. */
+    /** Sets whether a read of keys without their values still returns their leases. */
     public void showLeasesIf(BooleanSupplier condition) {
         executor.showLeasesIf(condition);
     }
 
-    /** Sets what applies additions, which have no effect otherwise. Only before the first entry. */
+    /**
+     * Sets the code that applies the changes of an extension's own state. Without it, such changes
+     * have no effect. Only before the first entry.
+     */
     public void extendWith(ExtensionChange newExtensionChange) {
         extensionChange = newExtensionChange;
     }
@@ -213,6 +216,9 @@ public final class Applier {
         recorder.applied(entry, result, startNanos);
     }
 
+    /**
+     * Turns a result into an error if a damaged page kept a part of its response from being read.
+     */
     private ApplyResult unlessUnread(ApplyResult result) {
         DatabaseException.Corrupted unread = executor.takeUnread();
         return unread == null || !(result instanceof ApplyResult.Done done)
@@ -226,7 +232,11 @@ public final class Applier {
                                         + unread.getMessage()));
     }
 
-    /** The error is not that of a call that the budget has refused, which a client may repeat. */
+    /**
+     * Turns a result into an error if there was no memory for its response. The write has happened,
+     * so the error differs from the memory budget's usual refusal, after which a client may repeat
+     * its call.
+     */
     private ApplyResult unlessTooLarge(ApplyResult result) {
         return !room.end() || !(result instanceof ApplyResult.Done done)
                 ? result
@@ -243,6 +253,7 @@ public final class Applier {
                 && reason.error() == error;
     }
 
+    /** Applies the entry if it changes the cluster's attributes, and returns whether it does. */
     private boolean applyToCluster(boolean persist) throws InvalidProtocolBufferException {
         switch (entry.field()) {
             case InternalRaftRequest.CLUSTER_VERSION_SET_FIELD_NUMBER ->
@@ -486,6 +497,10 @@ public final class Applier {
         return new ApplyResult.Done(store.currentRevision(), body);
     }
 
+    /**
+     * Returns "no space" instead of the result if this member's quota did not admit the write,
+     * which has happened anyway.
+     */
     private static ApplyResult unlessFull(ApplyResult result, boolean admitted) {
         return admitted ? result : new ApplyResult.Refused(RefusedException.of(EtcdError.NO_SPACE));
     }

@@ -7,10 +7,11 @@ import java.util.List;
 import java.util.function.LongSupplier;
 
 /**
- * The limit for the size of the database file.
+ * The limit for the size of the database file, from {@code --quota-backend-bytes}.
  *
- * <p>A request is allowed if the size plus the request's charge is below the limit. A request with
- * no charge is always allowed. Any thread.
+ * <p>A request is allowed if the size plus the request's charge is below the limit. The
+ * <em>charge</em> estimates how many bytes a request adds. A request with no charge is always
+ * allowed. Any thread.
  */
 public final class BackendQuota {
     public static final long DEFAULT_BYTES = 2L << 30;

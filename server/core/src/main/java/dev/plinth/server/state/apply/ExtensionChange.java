@@ -8,7 +8,8 @@ import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.server.state.result.RefusedException;
 
 /**
- * Changes the replicated state of an extension, whatever the alarms and the users are.
+ * Applies a change to an extension's own replicated state, such as the catalog of keyspaces. Alarms
+ * and permissions do not restrict it.
  *
  * <p>Its entry asks for the list of alarms, and has the change in one more field. So etcd and
  * earlier releases apply it without any effect. That field is next to the request, and the bytes of
@@ -21,6 +22,7 @@ public interface ExtensionChange {
     /** Runs on the apply loop, within the entry. */
     void apply(ByteString content) throws RefusedException;
 
+    /** Builds the log entry that carries such a change. */
     static byte[] entry(long requestId, ByteString content) {
         UnknownFieldSet.Field field =
                 UnknownFieldSet.Field.newBuilder().addLengthDelimited(content).build();

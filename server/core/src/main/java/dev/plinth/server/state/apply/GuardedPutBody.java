@@ -10,7 +10,10 @@ import dev.plinth.api.etcdserverpb.TxnResponse;
 import dev.plinth.server.state.result.ResponseBody;
 import java.io.IOException;
 
-/** The response of a transaction that has succeeded and made one put, at this revision. */
+/**
+ * The response of a transaction that has succeeded and made one put, at this revision. That is
+ * Kubernetes' usual write, so this encodes the protobuf fields directly, without building messages.
+ */
 record GuardedPutBody(long revision) implements ResponseBody.WithMessage {
     @Override
     public int size() {

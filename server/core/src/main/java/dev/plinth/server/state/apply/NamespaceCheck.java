@@ -18,8 +18,8 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Rejects writes that would exceed the quota of a key prefix. Writes that do not increase the usage
- * are always allowed.
+ * Rejects writes that would exceed the quota of a key prefix, which the code calls a namespace.
+ * Writes that do not increase the usage are always allowed.
  *
  * <p>Stateless. Used with the write view when applying, and with any view before that. The result
  * depends only on the view and its usage counts, so all members decide the same way.

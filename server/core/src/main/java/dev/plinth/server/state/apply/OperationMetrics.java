@@ -10,8 +10,9 @@ import dev.plinth.server.observability.Metrics;
 
 /**
  * Counts operations on keys as etcd's store does. There, a compare is a range too, and so is each
- * look at an existing pair for {@code prev_kv}, {@code ignore_value} or {@code ignore_lease}. Steps
- * with several operations also count as a transaction, whatever the request was. Any thread.
+ * look at an existing pair for {@code prev_kv}, {@code ignore_value} or {@code ignore_lease}. A
+ * <em>step</em> is what etcd does in one transaction of its store. If it has several operations, it
+ * also counts as a transaction, whatever the request was. Any thread.
  */
 public final class OperationMetrics {
     private final Counter ranges;

@@ -120,8 +120,9 @@ public final class RangeBody implements DirectBody {
     }
 
     /**
-     * The last byte may complete a message that is already on its way. So it waits until we know
-     * that all bytes came from intact pages.
+     * Writes a pair, but holds back its last byte until we know that all bytes came from intact
+     * pages. That byte may complete a message whose other bytes are already on their way to the
+     * client.
      */
     private static void writeLast(
             RangeResult result,

@@ -6,17 +6,21 @@ import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 
 /**
- * Adds up the pairs that a range returns, without holding them. It can read the range in pieces,
- * each through another view, so it needs little memory and pins no state for long. One thread.
+ * Measures the number and size of the pairs that a range returns, without holding them, so that
+ * memory can be reserved for the response. It can read the range in pieces, each through another
+ * view, so it needs little memory and pins no state for long. One thread.
  */
 public final class RangeSize {
     /** A piece without values copies its keys, and ends when they exceed this size. */
     public static final int PIECE_COPIED_BYTES = 256 << 10;
 
-    /** A whole range may copy this much without a charge, since few threads read at a time. */
+    /**
+     * A whole range may copy this much without charging the memory budget, since few threads read
+     * at a time.
+     */
     public static final int UNCHARGED_COPIED_BYTES = 2 << 20;
 
-    /** The objects of a decoded pair, without its bytes. */
+    /** The heap for the objects of a decoded pair, without its bytes. */
     public static final int DECODED_BYTES = 112;
 
     private static final int PIECE_KEYS = 512;
@@ -84,7 +88,7 @@ public final class RangeSize {
                 : Math.min(bytes, keys * largestPairBytes);
     }
 
-    /** What was measured of each pair. */
+    /** Whether the pairs were measured with or without their values. */
     public RangeQuery.KeysOnly keys() {
         return query.keys();
     }

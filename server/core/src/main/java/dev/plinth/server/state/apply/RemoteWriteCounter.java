@@ -13,7 +13,10 @@ public final class RemoteWriteCounter {
     private final AtomicLong bytes = new AtomicLong();
     private volatile long ownMember = UNKNOWN;
 
-    /** Begins to count, given the ID of any request of this member. */
+    /**
+     * Begins to count. The argument is the ID of any request of this member, from which the counter
+     * learns to recognize this member's own requests.
+     */
     public void countBeside(long ownRequestId) {
         ownMember = ownRequestId >>> MEMBER_SHIFT;
     }

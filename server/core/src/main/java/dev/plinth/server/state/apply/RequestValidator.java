@@ -98,7 +98,10 @@ public final class RequestValidator {
                 && !isQuotaKey(array, keyStart, keyEnd);
     }
 
-    /** Not called for a put on the fast path, which asks {@link #acceptsAnyPutOf} instead. */
+    /**
+     * Checks a put. It is not called for a put on the fast path, which asks {@link
+     * #acceptsAnyPutOf} instead.
+     */
     public void check(PutRequest request) throws RefusedException {
         byte[] key = request.getKey().toByteArray();
         EtcdError error = errorOfPutKey(key, 0, key.length);

@@ -7,12 +7,15 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds up the pairs in the response to a write, before they are copied. Their memory was reserved
- * before the write was proposed, but other writes may have made them larger since. Only for the
- * apply thread.
+ * Checks that there is memory for the pairs in the response to a write, before they are copied.
+ * Their memory was reserved before the write was proposed, but other writes may have made them
+ * larger since. Only for the apply thread.
  */
 final class ResponseMemoryCheck {
-    /** Smaller responses are built without asking. They take less than their calls do. */
+    /**
+     * Smaller responses are built without asking the memory budget. They take less memory than
+     * their calls do anyway.
+     */
     private static final int UNASKED_BYTES = 4 << 10;
 
     private final LongPredicate mayReturn;

@@ -49,7 +49,10 @@ public final class TxnExecutor {
     private final NamespaceCheck namespaces;
     private final OperationMetrics metrics;
 
-    /** Only for the apply thread. */
+    /**
+     * The damaged page that kept the last write's response from being read. Only for the apply
+     * thread.
+     */
     private DatabaseException.@Nullable Corrupted unread;
 
     private final ResponseMemoryCheck room;
@@ -162,7 +165,7 @@ public final class TxnExecutor {
                 view.revision(), ResponseBody.of(response(request, view, checkpoint)));
     }
 
-    /** The same, as a message without a header. */
+    /** Like {@link #read}, but returns the response as a message without a header. */
     public TxnResponse response(TxnRequest request, ReadView view, CancellationCheck checkpoint)
             throws RefusedException {
         TxnPath path = checked(request, view, checkpoint);
@@ -196,7 +199,10 @@ public final class TxnExecutor {
         }
     }
 
-    /** A transaction that is refused has still read keys, which etcd counts. */
+    /**
+     * Evaluates the compares, and throws if the transaction is rejected. Its reads count in the
+     * metrics even then, as in etcd.
+     */
     private TxnPath checked(TxnRequest request, ReadView view, CancellationCheck checkpoint)
             throws RefusedException {
         TxnPath path = TxnPath.choose(request, view, checkpoint);

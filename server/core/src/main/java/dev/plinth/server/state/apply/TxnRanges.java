@@ -4,7 +4,10 @@ import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import java.util.List;
 
-/** Finds the transactions whose work is not limited by their size. */
+/**
+ * Counts the key ranges in a transaction. A range may cover any number of keys, so even a small
+ * transaction that has one may take long.
+ */
 public final class TxnRanges {
     private TxnRanges() {}
 

@@ -23,7 +23,10 @@ public final class V2Data {
     /** The store's own directories, which may be there without any content. */
     private static final Set<String> DIRECTORIES = Set.of("/", "/1", "/2", "/2/users", "/2/roles");
 
-    /** Members and version, which the database has too, and the switch for authentication. */
+    /**
+     * Paths that hold no user data: the members and the version, which the database has too, and
+     * the switch for authentication.
+     */
     private static final Set<String> NOT_DATA = Set.of("/0", "/2/enabled");
 
     private final boolean mayDrop;
@@ -73,6 +76,7 @@ public final class V2Data {
         }
     }
 
+    /** Throws because there is V2 data at this path, or only warns once if it may be dropped. */
     void found(String path, String place) {
         // Clients know the store's directory /1 as /.
         String name = path.startsWith("/1/") ? path.substring(2) : path;

@@ -193,7 +193,8 @@ public final class AuthApplier {
         if (user == null || user.getOptions().getNoPassword()) {
             throw RefusedException.of(EtcdError.AUTHENTICATION_FAILED);
         }
-        // The stored string, since a copy of a long name for each token would fill the heap.
+        // This takes the map's own String object, since a copy of a long name for each token would
+        // fill the heap.
         String name = store.state().users.tailMap(request.getName()).firstKey();
         String token = store.tokens().assign(request.getSimpleToken(), name, index);
         return AuthenticateResponse.newBuilder().setToken(token).build();

@@ -20,8 +20,9 @@ import java.util.Collection;
 import java.util.List;
 
 /**
- * Names that may not be UTF-8. etcd 3.5 and 3.6 accept any bytes as the name of a user or role and
- * write them to the log, so a member beside them must store the same bytes.
+ * Encodes and decodes the names of users and roles, which need not be valid UTF-8. etcd 3.5 and 3.6
+ * accept any bytes as the name of a user or role and write them to the log, so a member beside them
+ * must store the same bytes.
  *
  * <p>As a {@code String}, such a name has a single low surrogate, U+DC80 to U+DCFF, for each byte
  * that is not part of a character. No valid text contains these, so different names stay different.
@@ -88,7 +89,7 @@ public final class AuthNames {
         return out.toByteArray();
     }
 
-    /** The same as a {@code ByteString}. */
+    /** The name's original bytes, as a {@code ByteString}. */
     static ByteString bytes(String name) {
         return ByteString.copyFrom(encode(name));
     }
@@ -98,7 +99,7 @@ public final class AuthNames {
         return isText(name) ? name : new String(encode(name), UTF_8);
     }
 
-    /** The same for a list of names. */
+    /** Makes each name in a list readable. */
     static List<String> readable(Collection<String> names) {
         return names.stream().map(AuthNames::readable).toList();
     }
@@ -129,7 +130,7 @@ public final class AuthNames {
     }
 
     /**
-     * Decodes a message whose strings may not be UTF-8.
+     * Decodes a message whose strings need not be valid UTF-8.
      *
      * @param type any message of this type
      */

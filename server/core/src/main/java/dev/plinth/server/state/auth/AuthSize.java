@@ -14,19 +14,25 @@ import java.util.Map;
 
 /** Estimates the heap that users and roles take. Add all roles before the first user. */
 public final class AuthSize {
-    /** Each user has its own tree of the permissions of all its roles. */
+    /**
+     * The heap for one permission of one user. Each user has its own tree of the permissions of all
+     * its roles.
+     */
     private static final long RIGHT_BYTES = 288;
 
     private static final long ITEM_BYTES = 512;
     private static final long PART_BYTES = 128;
 
-    /** A name is in the message, and once more as a key. */
+    /** The heap per byte of a name, which is in the message and once more in the key of a map. */
     private static final long COPIES = 3;
 
     /** Fields that we do not know are kept, each as objects of its own. */
     private static final long UNKNOWN_FACTOR = 64;
 
-    /** A usual hash always fits, so that a password can change in a store that is full. */
+    /**
+     * A password hash up to this length counts as no growth, so that a password can change in a
+     * store that is full.
+     */
     private static final int HASH_CHARS = 128;
 
     private final Map<String, Integer> permissionCounts = new HashMap<>();
@@ -69,7 +75,11 @@ public final class AuthSize {
         return size.bytes;
     }
 
-    /** See {@link AuthStore#growthBytes}. */
+    /**
+     * Estimates how much heap an auth request may add.
+     *
+     * @param underWay how many earlier changes are not applied yet
+     */
     static long growth(AuthState state, MessageLite request, int underWay) {
         long own = COPIES * request.getSerializedSize();
         return switch (request) {

@@ -36,7 +36,7 @@ final class AuthState {
     final SortedMap<String, Role> roles;
     private final Map<String, Rights> rights = new HashMap<>();
 
-    /** Negative until somebody asks. */
+    /** The estimated heap of this state; negative until it is first computed. */
     private volatile long heapBytes = -1;
 
     AuthState(

@@ -106,7 +106,7 @@ public final class AuthStore {
         return state;
     }
 
-    /** An estimate for the users and roles. */
+    /** Estimates the heap that the users and roles take. */
     public long heapBytes() {
         return state.heapBytes();
     }
@@ -150,6 +150,7 @@ public final class AuthStore {
         state.checkUser(caller);
     }
 
+    /** Throws if authentication is on and the caller does not have the root role. */
     public void checkAdmin(Caller caller) throws RefusedException {
         state.checkAdmin(caller);
     }

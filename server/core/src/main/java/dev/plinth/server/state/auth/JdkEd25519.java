@@ -12,7 +12,10 @@ import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.Signature;
 
-/** Lets Nimbus use the JDK's Ed25519. Its own classes for that need Google's Tink. */
+/**
+ * Lets Nimbus, the library for JSON web tokens, use the JDK's Ed25519. Its own classes for that
+ * need Google's Tink.
+ */
 final class JdkEd25519 extends EdDSAProvider implements JWSSigner, JWSVerifier {
     private final Key key;
 

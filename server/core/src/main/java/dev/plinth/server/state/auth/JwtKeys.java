@@ -26,7 +26,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A signing method with its keys.
+ * The signing method for JSON web tokens, with its keys as objects of the Nimbus library.
  *
  * @param signer null if tokens can only be verified
  */

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The options in {@code --auth-token jwt,…}: {@code sign-method} (required), {@code pub-key} and
  * {@code priv-key} (files), {@code ttl} (5 minutes by default). Every start parses them, so this
- * class must not use Nimbus.
+ * class must not load Nimbus, the JWT library.
  */
 public record JwtOptions(Map<String, String> values) {
     private static final String INVALID = "auth: invalid auth options";

@@ -21,7 +21,10 @@ public final class Passwords {
     private static final int COST_MAX = 31;
     private static final int COST_DEFAULT = 10;
 
-    /** Such a check takes about a second, and each step doubles that. */
+    /**
+     * The highest bcrypt cost that is checked on shared threads. Such a check takes about a second,
+     * and each higher cost doubles that.
+     */
     private static final int SHARED_COST_MAX = 14;
 
     private final int cost;
@@ -38,8 +41,9 @@ public final class Passwords {
     }
 
     /**
-     * For threads that other keyspaces need too. Clients can store hashes of any cost, and nothing
-     * interrupts a check. So no password matches a hash that costs far more than usual.
+     * Creates an instance for a keyspace, whose threads other keyspaces need too. Clients can store
+     * hashes of any cost, and nothing interrupts a check. So no password matches a hash that costs
+     * far more than usual.
      */
     public static Passwords onSharedThreads(long cost, SecureRandom random, Executor threads) {
         return new Passwords(cost, SHARED_COST_MAX, random, threads);

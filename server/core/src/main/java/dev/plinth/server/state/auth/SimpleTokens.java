@@ -8,9 +8,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.random.RandomGenerator;
 
 /**
- * Tokens that identify a user as long as they are in use. They consist of sixteen letters, a dot,
- * and the log index at which they were created. Every member creates the same tokens from the log,
- * but each one expires them based on its own usage. Any thread.
+ * etcd's token type {@code simple}: tokens that identify a user as long as they are in use. They
+ * consist of sixteen letters, a dot, and the log index at which they were created. Every member
+ * creates the same tokens from the log, but each one expires them based on its own usage. Any
+ * thread.
  */
 public final class SimpleTokens implements Tokens {
     private static final int LETTERS = 16;
@@ -44,8 +45,8 @@ public final class SimpleTokens implements Tokens {
     }
 
     /**
-     * The entry after the number behind the dot, because the number is the index before the login.
-     * -1 if the text does not have this format.
+     * The index of the login's entry. That is one more than the number after the dot, which is the
+     * index before the login. -1 if the text does not have this format.
      */
     @Override
     public long index(String token) {
@@ -64,7 +65,7 @@ public final class SimpleTokens implements Tokens {
     @Override
     public String assign(String prefix, String user, long index) {
         String token = prefix + "." + Long.toUnsignedString(index);
-        // Each login brings its own copy of the name, which may be long.
+        // The name is interned, because each login brings its own copy, which may be long.
         users.put(token, new Entry(user.intern(), clock.monotonicNanos() + ttlNanos));
         return token;
     }

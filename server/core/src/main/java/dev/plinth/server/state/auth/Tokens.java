@@ -43,7 +43,7 @@ public sealed interface Tokens permits SimpleTokens, JwtTokens, NoTokens {
     /** Removes expired tokens. Call this periodically. */
     void sweep();
 
-    /** An estimate for the tokens that the member remembers. */
+    /** Estimates the heap for the tokens that the member remembers. */
     default long heapBytes() {
         return 0;
     }

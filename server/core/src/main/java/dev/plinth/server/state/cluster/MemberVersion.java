@@ -79,14 +79,19 @@ public final class MemberVersion {
         var _ = current();
     }
 
-    /** A downgrade ends when all members have its target, so we must not announce that too soon. */
+    /**
+     * The version to announce in this state of the cluster. During a downgrade, that is the version
+     * above the target: a downgrade ends when all members announce its target, which must not
+     * happen before they are replaced.
+     */
     private static @Nullable CompatVersion of(ClusterView view) {
         String target = view.downgradeTarget();
         CompatVersion nearest = CompatVersion.ofCluster(target);
         if (target == null || nearest == null) {
             return CompatVersion.ofCluster(view.version());
         }
-        // The nearest version to 3.4 is already the one above it.
+        // Plinth cannot run as 3.4, so for that target the nearest version is already the one above
+        // it.
         return Versions.compare(target, nearest.clusterVersion()) < 0 ? nearest : nearest.next();
     }
 }

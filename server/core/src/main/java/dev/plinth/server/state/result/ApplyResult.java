@@ -15,7 +15,7 @@ public sealed interface ApplyResult {
     /**
      * A compaction was accepted. Reads below its revision are rejected from now on.
      *
-     * @param revision as in {@link Done}
+     * @param revision the store's current revision, for the response header
      * @param physical completes when the space is free; some requests are only answered then
      */
     record Compacted(long revision, CompletionStage<Void> physical) implements ApplyResult {}

@@ -5,7 +5,10 @@ import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 import org.jspecify.annotations.Nullable;
 
-/** A body whose long parts can skip the encoder's buffer, which saves a copy of them. */
+/**
+ * The body of a response whose long parts can skip the encoder's buffer, which saves a copy of
+ * them.
+ */
 public interface DirectBody extends ResponseBody {
     /**
      * Writes exactly {@link #size()} bytes.

@@ -3,7 +3,10 @@ package dev.plinth.server.state.result;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.WireFormat;
 
-/** Writes protobuf fields into an array, without an encoder object. Returns the position behind. */
+/**
+ * Writes protobuf fields into an array, without an encoder object. Each {@code put} method returns
+ * the position after what it has written.
+ */
 public final class WireFields {
     private WireFields() {}
 

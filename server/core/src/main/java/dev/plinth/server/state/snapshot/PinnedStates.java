@@ -17,13 +17,14 @@ import java.util.function.LongFunction;
 import java.util.function.Supplier;
 
 /**
- * Provides the state of the database for a member that needs a snapshot. Pins the current state,
- * and adds its index and the cluster's members to the message that announces it.
+ * Provides the state of the database for a member that needs a snapshot. It pins the current state,
+ * so that later writes do not change what is sent, and adds its index and the cluster's members to
+ * the message that announces it.
  */
 public final class PinnedStates implements SnapshotSource {
     /** Decides whether a member may get this member's keys. Any thread. */
     public interface Guard {
-        /** Returns if the member may get them. */
+        /** Throws unless the member may get them. */
         void check(long receiverId) throws SuspectKeysException;
     }
 

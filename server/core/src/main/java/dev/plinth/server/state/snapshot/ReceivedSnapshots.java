@@ -39,7 +39,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Databases received from leaders.
+ * Stores the databases that arrive as snapshots from a leader, until one replaces this member's
+ * own.
  *
  * <pre>
  *  snap/tmpN           while it is being received; the next start deletes unfinished ones

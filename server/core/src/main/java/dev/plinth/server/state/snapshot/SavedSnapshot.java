@@ -10,7 +10,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The checksums of a file from {@code snapshot save}.
+ * Copies the database out of a file from {@code snapshot save}, and holds the checksum that was
+ * computed and the one that the file contains.
  *
  * <pre>
  * snapshot file   database, a multiple of 512 bytes; 32 bytes SHA-256 of it (absent from a copy of a
@@ -53,7 +54,7 @@ public final class SavedSnapshot {
             copied += read;
             progress.copied(copied);
         }
-        // The buffer is a multiple of the grain, so the last part has the whole checksum.
+        // The buffer is a multiple of 512 bytes, so the last part has the whole checksum.
         boolean hasChecksum = read % GRAIN_BYTES == CHECKSUM_BYTES;
         int end = hasChecksum ? read - CHECKSUM_BYTES : read;
         out.write(buffer, 0, end);

@@ -18,7 +18,10 @@ public final class BackendOpener {
     /** etcd only logs this after ten seconds, but an operator should know immediately. */
     private static final long LOCK_NOTICE_NANOS = 100_000_000L;
 
-    /** {@link DataDir#removeLeftovers} knows the beginning of this name. */
+    /**
+     * The file for changes that are too large for the heap. {@link DataDir#removeLeftovers} deletes
+     * it by the beginning of its name.
+     */
     private static final String SCRATCH_NAME = "tmp.spill";
 
     private final ServerConfig config;
@@ -44,7 +47,7 @@ public final class BackendOpener {
         this.log = log;
     }
 
-    /** The memory of the store whose files this opens. */
+    /** The memory quotas of the store whose files this opens. */
     public StoreQuotas quotas() {
         return quotas;
     }
@@ -90,7 +93,8 @@ public final class BackendOpener {
         try {
             backend = Backend.open(database, backendOptions());
         } catch (RuntimeException e) {
-            // Its lock would stop a repair, or another start in this process.
+            // The database must be closed, because its lock would stop a repair, or another start
+            // in this process.
             try {
                 database.close();
             } catch (RuntimeException second) {

@@ -32,7 +32,7 @@ public final class BackendSlot implements Supplier<Backend>, AutoCloseable {
         set(newBackend);
     }
 
-    /** Can be repeated after a failure. */
+    /** Closes a database that {@link #replace} has kept. This can be repeated after a failure. */
     void closeReplaced(Backend old) {
         if (replaced.remove(old)) {
             try {

@@ -12,8 +12,9 @@ import dev.plinth.walio.io.Clock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs a turn of the committer and measures it, using etcd's names for the phases of a commit. A
- * flush moves buffered changes into the database's pages, and a checkpoint makes these durable.
+ * The agent of the thread {@code committer}, which writes the database file. It measures each turn,
+ * using etcd's names for the phases of a commit. A flush moves buffered changes into the database's
+ * pages, and a checkpoint makes these durable.
  */
 public final class CommitTurn implements Agent {
     private final BackendSlot slot;
@@ -74,7 +75,10 @@ public final class CommitTurn implements Agent {
         return slot.get().committer().idleNanosMax(clock.monotonicNanos());
     }
 
-    /** The log has made the changes durable, and a full buffer wakes this agent. */
+    /**
+     * A late turn does no harm: the log has made the changes durable, and a full buffer wakes this
+     * agent.
+     */
     @Override
     public boolean mayBeLate() {
         return true;
@@ -113,7 +117,7 @@ public final class CommitTurn implements Agent {
         try {
             return committer.doFlushes(now);
         } catch (DatabaseException.Corrupted _) {
-            // The changes stay in memory and in the log, and the backend now has its damage.
+            // The changes stay in memory and in the log, and the backend has recorded the damage.
             return 0;
         }
     }

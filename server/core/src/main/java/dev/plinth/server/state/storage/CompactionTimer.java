@@ -10,9 +10,9 @@ import dev.plinth.server.timeline.SpanRing;
 import dev.plinth.walio.io.Clock;
 
 /**
- * Runs the steps of compactions and measures them: how long each step blocked others, how many
- * entries were deleted, the total duration, and the end of the last compaction. Only for the
- * compactor's thread.
+ * The agent of the thread {@code compactor}. It runs the steps of compactions and measures them:
+ * how long each step blocked others, how many entries were deleted, the total duration, and the end
+ * of the last compaction. Only for the compactor's thread.
  */
 public final class CompactionTimer implements Agent {
     private static final double NANOS_PER_MILLI = 1e6;

@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
  * @param backend when buffered changes become durable; flags for the batch size take precedence
  * @param memoryBytes the memory of the machine or the container
  * @param exactSnapshotCountMax up to this {@code --snapshot-count}, a snapshot forces a checkpoint
- * @param spillBytes see {@link Backend#spillTo}; 0 keeps all changes and their events on the heap
+ * @param spillBytes from which size on the changes of one entry go to a temporary file (see {@link
+ *     Backend#spillTo}); 0 keeps all changes and their events on the heap
  * @param buildTurn shared by all stores that spill and are opened with these options
  * @param sortBytes the heap that such stores share to rebuild their indexes; null for no limit
  */
@@ -31,7 +32,11 @@ public record EngineOptions(
         int spillBytes,
         BuildTurn buildTurn,
         @Nullable Semaphore sortBytes) {
-    /** Such counts ask for snapshots at any price. Under larger ones, writes must not wait. */
+    /**
+     * Whoever sets {@code --snapshot-count} this low wants each snapshot on time, even if writes
+     * have to wait for its checkpoint. With a higher count, a snapshot waits for the next regular
+     * checkpoint.
+     */
     private static final long EXACT_SNAPSHOT_COUNT_MAX = 20;
 
     /** The settings of a server. */
@@ -81,8 +86,8 @@ public record EngineOptions(
     }
 
     /**
-     * The same with other values for {@link #spillBytes}, {@link #buildTurn} and {@link
-     * #sortBytes}.
+     * Returns a copy for stores that share the heap, with other values for {@link #spillBytes},
+     * {@link #buildTurn} and {@link #sortBytes}.
      */
     public EngineOptions forSharedHeap(int bytes, BuildTurn turn, Semaphore sorting) {
         return new EngineOptions(

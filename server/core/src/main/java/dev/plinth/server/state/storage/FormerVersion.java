@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * Remembers the version that a member ran as when its cluster was downgraded.
  *
  * <p>In etcd's procedure, an operator undoes a downgrade by starting the newer program again.
- * Without this file, the member could not tell that from a move from etcd, and would keep the
+ * Without this record, the member could not tell that from a move from etcd, and would keep the
  * cluster on the lower version even after {@code downgrade cancel}.
  */
 public final class FormerVersion {

@@ -10,7 +10,10 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/** The members that a log names up to some index, whether they have left since or not. */
+/**
+ * The IDs of all members that a log names up to some index, whether they have left since or not.
+ * {@link LogChecks} uses them to tell whether a database belongs to that log.
+ */
 record LoggedMembers(Set<Long> ids) {
     /**
      * @param start the snapshot after which the entries begin

@@ -8,11 +8,14 @@ import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Learns of each database page that does not have its checksum, whoever reads it. Any thread. */
+/**
+ * Records and logs the database pages that do not match their checksums, whichever reader finds
+ * them. Any thread.
+ */
 public final class PageDamage {
     /**
-     * Clients may ask for the same keys again and again, and a failing disk may damage any number
-     * of pages.
+     * Each page is logged only once, because clients may ask for the same keys again and again.
+     * This limits their number too, because a failing disk may damage any number of pages.
      */
     private static final int LOGGED_PAGES_MAX = 1000;
 
@@ -29,7 +32,10 @@ public final class PageDamage {
         this.log = log;
     }
 
-    /** Only the log names the keys, because the reader may have no permission for all of them. */
+    /**
+     * Records a damaged page. Only the log names its keys, because the reader may have no
+     * permission for all of them.
+     */
     synchronized void found(DamagedPage page) {
         if (logged.size() == LOGGED_PAGES_MAX || !logged.add(page.error().page())) {
             return;
@@ -45,7 +51,8 @@ public final class PageDamage {
                 "remedy",
                 "see \"Damaged files\" in docs/operate/troubleshooting.md");
         if (mark != null && logged.size() == 1) {
-            // At once: if the reader is one of the member's loops, the process is about to end.
+            // The mark is written at once: if the reader is one of the member's loops, the process
+            // is about to end.
             try {
                 mark.set(text);
             } catch (IOException e) {

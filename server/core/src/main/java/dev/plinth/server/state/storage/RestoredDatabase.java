@@ -50,7 +50,7 @@ public final class RestoredDatabase {
         setMembers(change, founders, appliedIndex, RestoredMember.TERM);
     }
 
-    /** The same for a log that begins in another term. */
+    /** Replaces the members and the position, for a log that begins in another term. */
     public static void setMembers(
             WriteTransaction change, ClusterView founders, long appliedIndex, long term) {
         clear(change, SchemaBucket.MEMBERS_REMOVED);
@@ -88,7 +88,7 @@ public final class RestoredDatabase {
         }
         change.createBucketIfMissing(SchemaBucket.CLUSTER.nameBytes())
                 .put(CLUSTER_VERSION, clusterVersion.getBytes(StandardCharsets.US_ASCII));
-        // The member derives it from the cluster version.
+        // The member derives the storage version from the cluster version.
         change.createBucketIfMissing(SchemaBucket.META.nameBytes())
                 .delete(MetaKeys.storageVersion());
     }
@@ -103,9 +103,10 @@ public final class RestoredDatabase {
     }
 
     /**
-     * Forgets the cluster's version if the member is to run as an older release. It would refuse to
-     * start, and determines the version anew. The bucket's other rows stay, because the list of
-     * keyspaces among them decides who may reach the store.
+     * Forgets the cluster's version if the member is to run as an older release. With the higher
+     * version, the member would refuse to start. Without one, it determines the version anew. The
+     * bucket's other rows stay, because the list of keyspaces among them decides who may reach the
+     * store.
      */
     public static void lowerVersion(WriteTransaction change, CompatVersion compat) {
         String version = clusterVersion(change);
@@ -118,7 +119,7 @@ public final class RestoredDatabase {
         }
     }
 
-    /** A pause of the autopilot was meant for work on the old cluster. */
+    /** Removes a pause of the autopilot, which was meant for work on the old cluster. */
     public static void endPause(WriteTransaction change) {
         Bucket cluster = change.root().bucket(SchemaBucket.CLUSTER.nameBytes());
         if (cluster != null) {

@@ -72,7 +72,7 @@ public final class RestoredMember {
                 WalOptions.defaults());
     }
 
-    /** The same with other sizes of the log's files. */
+    /** Writes the log and the snapshot file durably, with the given sizes of the log's files. */
     public static void write(
             Disk disk,
             Clock clock,

@@ -68,7 +68,7 @@ public final class StateReplacement implements SnapshotInstaller {
                 "incoming-leader-snapshot-term",
                 snapshot.metadata().term());
         readers.store().compactor().clear();
-        // Its last checkpoints no longer say which log entries the member needs.
+        // The old database's last checkpoints no longer say which log entries the member needs.
         old.onCheckpoint(_ -> {});
         try {
             received.adopt(snapshot.index(), database);

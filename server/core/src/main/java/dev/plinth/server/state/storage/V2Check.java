@@ -40,7 +40,10 @@ public final class V2Check {
         }
     }
 
-    /** A file that is newer than the log's mark does not count. */
+    /**
+     * Checks the newest snapshot file. One that is newer than the log's snapshot mark does not
+     * count.
+     */
     private static void checkLastSnapshot(V2Data v2, Disk disk, Path folder, long markedIndex)
             throws IOException {
         for (String name : disk.list(folder).stream().sorted(Comparator.reverseOrder()).toList()) {

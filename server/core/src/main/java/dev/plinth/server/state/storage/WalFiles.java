@@ -140,7 +140,7 @@ public final class WalFiles {
     }
 
     /**
-     * The same, and faster after a hand-over.
+     * Opens the log like the method above, but faster after a take-over.
      *
      * @param closed what the process that has just closed the log says about it, if there is one
      */
@@ -191,7 +191,10 @@ public final class WalFiles {
         return WriteAheadLog.open(disk, clock, dir.wal(), from, requiredIndex, options());
     }
 
-    /** etcd begins at the last mark in a log, and would fail if that is an old one. */
+    /**
+     * Appends the newest snapshot mark again if the log ends with an older one. etcd begins at the
+     * last mark in a log, and would fail if that is an old one.
+     */
     private void repeatMark(WriteAheadLog wal, SnapshotMark newest) throws IOException {
         if (wal.replay().endsWithOlderMark() && newest.confState() != null) {
             log.warn(
