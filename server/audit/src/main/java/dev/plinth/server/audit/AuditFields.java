@@ -5,11 +5,15 @@ import dev.plinth.server.observability.SafeText;
 import dev.plinth.text.JsonStrings;
 
 /**
- * Builds one line of JSON. Empty texts and zeros are left out. Everything from a client passes
- * through {@link SafeText}, so a line contains no control characters, even after it is decoded.
+ * Builds one line of the audit log, which is a JSON object. Empty texts and zeros are left out.
+ * Everything from a client passes through {@link SafeText}, so a line contains no control
+ * characters, even after it is decoded.
  */
 final class AuditFields {
-    /** Anybody can cause refusals, so their lines must be short. */
+    /**
+     * How many keys the line of a failed call may list. Anybody can make calls fail, so those lines
+     * must be short.
+     */
     static final int REFUSED_KEYS_MAX = 16;
 
     static final int REFUSED_KEY_BYTES_MAX = 512;
@@ -66,6 +70,7 @@ final class AuditFields {
         return keyCount > 0;
     }
 
+    /** Adds the keys, and returns the finished line with its line break. */
     String end() {
         if (hasKeys()) {
             name("keys").append('[').append(keys).append(']');

@@ -14,12 +14,12 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The file of the audit log. It is only appended to, and opened again if its name has come to mean
- * another file. So it can be renamed, deleted or truncated at any time, without a signal. One
- * thread.
+ * The file of the audit log. It is only appended to. If its path no longer leads to the open file,
+ * the path is opened again. So it can be renamed, deleted or truncated at any time, without a
+ * signal. One thread.
  */
 final class AuditFile implements AuditQueue.Target, AutoCloseable {
-    /** Puts the file aside. */
+    /** Renames the file, so that the next line begins a new one. */
     interface Rotation {
         void rotate() throws IOException;
     }
@@ -67,7 +67,10 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
         }
     }
 
-    /** An earlier process may have ended within a line, which must not spoil the next one. */
+    /**
+     * Appends a line break if an earlier process has ended within a line. Otherwise that part would
+     * spoil the next line.
+     */
     private void endTornLine() {
         if (!Files.isRegularFile(path)) {
             return;
@@ -103,7 +106,10 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
         append(bytes);
     }
 
-    /** The operator may have made room by deleting or truncating the file with the line's start. */
+    /**
+     * Writes the rest of a line that a full disk has interrupted. Drops the rest if the operator
+     * has made room by deleting or truncating the file with the line's start.
+     */
     private void finishLine(ByteBuffer rest) throws IOException {
         try {
             if (channel.size() > 0) {
@@ -119,6 +125,7 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
         isWithinLine = false;
     }
 
+    /** Opens the path again if the open file was renamed or deleted. */
     private void followName() throws IOException {
         if (identity == null || !identity.equals(identityAt(path))) {
             FileChannel old = channel;

@@ -60,7 +60,7 @@ final class AuditLine {
         this.clock = clock;
     }
 
-    /** The line for a call, with its end; null if the call is not logged. */
+    /** Returns the line for a call, including its line break; null if the call is not logged. */
     @Nullable String of(EndedCall call) {
         String method = String.valueOf(call.call().method().getBareMethodName());
         Status status = call.result().status();
@@ -71,7 +71,8 @@ final class AuditLine {
         if (status.isOk() && isReading(request)) {
             return null;
         }
-        // A tenant's request must not put the name of another keyspace into its line.
+        // Only calls to the main store can manage keyspaces. A request to a keyspace must not put
+        // the name of another keyspace into its line.
         KeyspaceSubject keyspace =
                 store.isEmpty() ? KeyspaceSubject.of(call.method(), request) : null;
         if (status.isOk() && keyspace != null && keyspace.isPiece()) {

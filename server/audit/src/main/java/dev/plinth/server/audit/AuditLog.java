@@ -57,7 +57,8 @@ public final class AuditLog implements AutoCloseable {
     /**
      * Opens the file.
      *
-     * @param rotation when to put the file aside; null to leave that to another program
+     * @param rotation when to rename the file and begin a new one; null to leave that to another
+     *     program
      * @throws StartException if the file cannot be opened
      */
     public static AuditLog start(

@@ -29,7 +29,8 @@ public final class AuditProvider implements ExtensionProvider {
             return null;
         }
         return new MemberExtension() {
-            // That of the current member.
+            // The audit log of the current member. A process may start several members, one after
+            // the other.
             private volatile @Nullable AuditLog audit;
 
             @Override

@@ -15,20 +15,22 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * The lines between the calls and the file. Any thread adds them, and never waits for the disk. One
- * thread writes them.
+ * The lines of the audit log that wait to be written. Any thread adds them, and never waits for the
+ * disk. One thread writes them.
  *
  * <p>If the disk is slow or full, up to {@value #WAITING_BYTES_MAX} bytes wait, besides the batch
  * that is being written. Further lines are dropped and counted, and a line with their number takes
  * their place.
  *
- * <p>The keyspaces together have twice as much again. Each may take as much of it as is still free,
- * and always a little, so a flood only costs its own lines.
+ * <p>That limit is for the main store. All keyspaces share a second limit, which is twice as high.
+ * A keyspace's line is accepted while that keyspace has fewer bytes waiting than are still free,
+ * and its first few KiB are always accepted. So a keyspace that floods the log loses only its own
+ * lines.
  */
 final class AuditQueue {
     static final int WAITING_BYTES_MAX = 4 << 20;
 
-    /** In place of a keyspace's name. */
+    /** Stands for the main store where the name of a keyspace is expected. */
     static final String MAIN = "";
 
     private static final int ASSURED_BYTES = 8 << 10;
@@ -41,7 +43,7 @@ final class AuditQueue {
         String of(String keyspace, long lines);
     }
 
-    /** What one store has added since the last batch. */
+    /** How many bytes one store has added since the last batch, and how many lines it has lost. */
     private static final class Share {
         private long bytes;
         private long lost;
@@ -97,7 +99,8 @@ final class AuditQueue {
             Share share = shares.computeIfAbsent(keyspace, _ -> new Share());
             boolean isMain = keyspace.equals(MAIN);
             long bytesMax = isMain ? WAITING_BYTES_MAX : 2L * WAITING_BYTES_MAX - keyspacesBytes;
-            // The line with the number of lost ones comes last, so no line may follow a lost one.
+            // The line that counts the lost lines comes last in its batch. To keep the order, a
+            // store that has lost a line loses all further lines of the batch.
             if (share.lost > 0
                     || (share.bytes >= bytesMax && share.bytes + bytes.length > ASSURED_BYTES)) {
                 share.lost++;
@@ -114,7 +117,7 @@ final class AuditQueue {
     }
 
     /**
-     * Writes what waits, beginning with the rest of a write that has failed.
+     * Writes the waiting lines, beginning with the rest of a write that has failed.
      *
      * @return false if the target has failed; call this again later
      */

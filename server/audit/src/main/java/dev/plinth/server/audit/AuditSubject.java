@@ -41,7 +41,10 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Names what a request is about: keys, a lease, a member, a user or a role. */
+/**
+ * Adds to a line of the audit log what a request is about: keys, a lease, a member, a user or a
+ * role.
+ */
 final class AuditSubject {
     private static final ByteString NO_END = ByteString.EMPTY;
 
@@ -106,6 +109,7 @@ final class AuditSubject {
         }
     }
 
+    /** Adds the keys of both branches and of the comparisons, because the branch is not known. */
     private static void everything(TxnRequest txn, AuditFields line) {
         txn.getSuccessList().forEach(operation -> operation(operation, line));
         txn.getFailureList().forEach(operation -> operation(operation, line));
@@ -155,7 +159,7 @@ final class AuditSubject {
         }
     }
 
-    /** A URL may have a password before its host. */
+    /** Joins URLs without the part up to {@code @}, which may contain a password. */
     private static String urls(List<String> urls) {
         return urls.stream()
                 .map(url -> url.substring(url.lastIndexOf('@') + 1))

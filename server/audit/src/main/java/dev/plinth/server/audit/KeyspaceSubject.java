@@ -8,7 +8,11 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** The fields that the log takes from a request to the service {@code plinth.Keyspaces}. */
+/**
+ * The fields that the audit log takes from a request to the service {@code plinth.Keyspaces}, which
+ * manages keyspaces. Such a request is a JSON document, and the components are named after its
+ * fields.
+ */
 record KeyspaceSubject(
         @Nullable String action,
         @Nullable String keyspace,
@@ -19,7 +23,7 @@ record KeyspaceSubject(
     record Address(
             int port, @Nullable List<String> serverNames, @Nullable List<String> clientNames) {}
 
-    /** Null for other services, and for a malformed request. */
+    /** Decodes a request. Returns null for other services, and for a malformed request. */
     static @Nullable KeyspaceSubject of(String method, @Nullable MessageLite request) {
         if (!(request instanceof StringValue document && method.startsWith("plinth.Keyspaces/"))) {
             return null;
@@ -30,7 +34,8 @@ record KeyspaceSubject(
                 // Without an action, the line would look like that of a tenant's own snapshot.
                 return new KeyspaceSubject("DOWNLOAD", subject.keyspace, null, false);
             }
-            // Other methods ignore an action that they do not know, so it must not hide them.
+            // Only Transfer moves pieces of a snapshot. Other methods ignore such an action, so it
+            // must not keep their calls out of the log.
             return subject.isPiece() && !method.endsWith("/Transfer")
                     ? new KeyspaceSubject(null, subject.keyspace, subject.settings, subject.force)
                     : subject;
@@ -39,7 +44,10 @@ record KeyspaceSubject(
         }
     }
 
-    /** A snapshot has thousands of pieces. The log has the beginning of its transfer. */
+    /**
+     * Whether the request moves one piece of a snapshot. A snapshot has thousands of pieces, so the
+     * audit log records only the beginning of its transfer.
+     */
     boolean isPiece() {
         return "WRITE_PIECE".equals(action) || "READ_PIECE".equals(action);
     }

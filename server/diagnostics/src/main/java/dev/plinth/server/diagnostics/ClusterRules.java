@@ -6,7 +6,10 @@ import dev.plinth.server.observability.SafeText;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** The rules about the cluster, as one member sees it. */
+/**
+ * The checks of {@code plinth ctl doctor} about the cluster, as one member sees it: its leader,
+ * alarms, peers, clocks and versions. Each check adds its findings to a {@link RuleEvaluation}.
+ */
 final class ClusterRules {
     private static final double CLOCK_SECONDS_MAX = 1;
     private static final int PROBES_MIN = 3;

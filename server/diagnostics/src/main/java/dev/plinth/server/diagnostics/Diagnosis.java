@@ -1,7 +1,7 @@
 package dev.plinth.server.diagnostics;
 
 /**
- * One finding about a member.
+ * One finding of {@code plinth ctl doctor} about a member.
  *
  * @param topic what was looked at, such as {@code disk}
  * @param text what was found, safe to print

@@ -20,7 +20,10 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Gives each member the calls behind {@code du}, {@code top} and {@code doctor}. */
+/**
+ * The extension that gives each member the gRPC calls behind {@code plinth ctl du}, {@code top} and
+ * {@code doctor}.
+ */
 public final class InsightProvider implements ExtensionProvider {
     @Override
     public String module() {
@@ -33,7 +36,8 @@ public final class InsightProvider implements ExtensionProvider {
         return new MemberExtension() {
             @Override
             public void attach(RunningMember member) {
-                // The record needs a timer, and tells of the whole process.
+                // Only the main store records slow calls, because that needs a timer, and describes
+                // the whole process.
                 SlowCallRecord slowCalls =
                         config.identity().isKeyspace() ? null : recordSlowCalls(member, clock, log);
                 if (config.identity().isKeyspace()) {
@@ -48,7 +52,8 @@ public final class InsightProvider implements ExtensionProvider {
     }
 
     /**
-     * A replica has no connections of its own that could keep this metric, which the doctor reads.
+     * Adds the metric of connected peers, which the doctor reads, to the replica of a keyspace. A
+     * replica has no connections of its own that would keep this metric.
      */
     private static void showPeers(RunningMember replica) {
         replica.opened()

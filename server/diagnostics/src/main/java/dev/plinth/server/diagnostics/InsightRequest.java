@@ -6,10 +6,10 @@ import dev.plinth.server.observability.SafeText;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What {@code du}, {@code top} or {@code doctor} is to measure. A field that is absent or 0 has its
- * default.
+ * The JSON request of {@code plinth ctl du}, {@code top} or {@code doctor}, which says what to
+ * measure. A field that is absent or 0 has its default.
  *
- * @param prefix as {@link SafeText}; by default all keys
+ * @param prefix the key prefix to look at, escaped as {@link SafeText}; by default all keys
  * @param depth how many levels below the prefix to tell apart; by default {@value #DEFAULT_DEPTH}
  * @param limit how many rows to return; by default {@value #DEFAULT_LIMIT}
  * @param millis the interval of {@code top}; by default {@value #DEFAULT_MILLIS}
@@ -32,7 +32,7 @@ public record InsightRequest(
 
     public static final int MILLIS_MAX = 60_000;
 
-    /** Each row repeats the prefix. */
+    /** The prefix is limited, because each row of the result repeats it. */
     static final int PREFIX_BYTES_MAX = 1024;
 
     /** Fills in the defaults. */

@@ -32,7 +32,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Serves {@code du}, {@code top} and {@code doctor} from this member's own state. */
+/** Serves {@code plinth ctl du}, {@code top} and {@code doctor} from this member's own state. */
 final class InsightService {
     /**
      * How many calls of one method may run at a time, since each takes memory and processor time.
@@ -42,7 +42,7 @@ final class InsightService {
     /** How soon an interval ends after its caller has gone. */
     private static final long CANCELLATION_CHECK_NANOS = 200_000_000L;
 
-    /** A row in the tables of du, without its name. */
+    /** The heap for a row in the tables of {@code du}, without its name. */
     private static final long GROUP_BYTES = 160;
 
     /** A row takes at most so many times what one of its keys takes in the index. */
@@ -67,7 +67,7 @@ final class InsightService {
         this.state = context.state();
     }
 
-    /** See {@link InsightCalls#DU}. */
+    /** Responds with a {@link SpaceReport}: how much space each key prefix takes. */
     void du(StringValue request, UnaryCall call) {
         serve(
                 request,
@@ -77,7 +77,10 @@ final class InsightService {
                 (asked, levels, _) -> measure(asked, levels));
     }
 
-    /** Any number of keyspaces may do this at once, so their tables need memory of the budget. */
+    /**
+     * Measures the space by prefix. Any number of keyspaces may do this at once, so a keyspace
+     * first reserves memory for its tables.
+     */
     private SpaceReport measure(InsightRequest request, PrefixLevels levels)
             throws InterruptedException, RefusedException {
         try (Reservation tables = new Reservation(context.memory(), MemoryBudget.Use.READS)) {
@@ -89,12 +92,12 @@ final class InsightService {
         }
     }
 
-    /** See {@link InsightCalls#TOP}. */
+    /** Observes the calls for an interval, and responds with a {@link TrafficReport}. */
     void top(StringValue request, UnaryCall call) {
         serve(request, call, intervals, context.threads().background(), this::recordCharged);
     }
 
-    /** See {@link InsightCalls#DOCTOR}. */
+    /** Applies the doctor's rules, and responds with {@link MemberFindings}. */
     void doctor(StringValue request, UnaryCall call) {
         serve(
                 request,
@@ -150,7 +153,8 @@ final class InsightService {
                 }
                 document = work.run(request, levels, call);
             } finally {
-                // Before the response, which the caller may follow with its next request at once.
+                // The permit is released before the response, which the caller may follow with its
+                // next request at once.
                 turns.release();
             }
             InsightCalls.respond(call, document);
@@ -167,7 +171,10 @@ final class InsightService {
         }
     }
 
-    /** All keyspaces together must fit into the heap. */
+    /**
+     * Records the traffic, and charges the recorder's tables to the store's quota, because the
+     * tables of all keyspaces together must fit into the heap.
+     */
     private TrafficReport recordCharged(InsightRequest request, PrefixLevels levels, UnaryCall call)
             throws InterruptedException, RefusedException {
         CallQuota quota = state.policy().calls();

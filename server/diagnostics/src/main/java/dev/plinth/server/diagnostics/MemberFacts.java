@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What the rules know about a member.
+ * What the rules of {@code plinth ctl doctor} know about a member.
  *
  * @param member its ID, in hexadecimal
  * @param peers the names of the other members, by their IDs; empty for one that has never started

@@ -5,7 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The findings about one member.
+ * The result of {@code plinth ctl doctor} for one member.
  *
  * @param member its ID, in hexadecimal
  * @param findings the worst first

@@ -9,7 +9,10 @@ import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** A page of metrics in Prometheus' text format. Lines that it does not understand are skipped. */
+/**
+ * Parses a member's metrics from Prometheus' text format, for the rules of {@code plinth ctl
+ * doctor}. Lines that it does not understand are skipped.
+ */
 public final class MetricsPage {
     /** One line. */
     record Reading(Map<String, String> labels, double value) {

@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Applies all rules to one member. A topic without a fault gets a finding that says so. */
+/**
+ * Applies all rules of {@code plinth ctl doctor} to one member, and collects the findings. A topic
+ * without a fault gets a finding that says so.
+ */
 public final class RuleEvaluation {
     /** The topic that says whether etcd could replace the members. Only {@code ctl} adds it. */
     public static final String WAY_BACK = "way back";
@@ -44,7 +47,7 @@ public final class RuleEvaluation {
     /** The finding of a member without {@code --backup-url}. */
     public static final String NO_BACKUP = "no continuous backup";
 
-    /** That of a follower which has the flag. */
+    /** The finding of a follower that has {@code --backup-url}. */
     public static final String BACKUP_BY_LEADER = "the leader makes it";
 
     final MemberFacts facts;

@@ -3,12 +3,16 @@ package dev.plinth.server.diagnostics;
 import java.util.function.IntSupplier;
 
 /**
- * Picks the calls that are counted, so that counting costs the same at any load. Up to about 4,000
- * calls a second, it picks all. Above that, it picks one in 2, 4, 8 and so on at random, and each
- * counts that many times. Large calls are picked more often, because a single one can matter.
+ * Picks the calls that {@code plinth ctl top} counts, so that counting costs the same at any load.
+ * Up to about 4,000 calls a second, it picks all. Above that, it picks one in 2, 4, 8 and so on at
+ * random, and each counts that many times. Large calls are picked more often, because a single one
+ * can matter.
  */
 final class Sampler {
-    /** The rate is adjusted after this many picks, which should take between the next two times. */
+    /**
+     * The rate is adjusted after this many picks, which should take between {@link #STEP_NANOS_MIN}
+     * and {@link #STEP_NANOS_MAX}.
+     */
     static final int PICKS_PER_STEP = 1024;
 
     private static final long STEP_NANOS_MIN = 250_000_000L;
@@ -37,7 +41,10 @@ final class Sampler {
         this.stepStartNanos = nowNanos;
     }
 
-    /** For how many calls one of this size counts; 0 to skip it. Any thread, without a lock. */
+    /**
+     * Decides whether to pick a call of this size. Returns how many calls it then stands for, or 0
+     * to skip it. Any thread, without a lock.
+     */
     int weigh(long bytes) {
         int bits = Long.SIZE - Long.numberOfLeadingZeros(bytes);
         int weight = 1 << Math.min(shift, Math.max(0, BYTES_SHIFT - bits));

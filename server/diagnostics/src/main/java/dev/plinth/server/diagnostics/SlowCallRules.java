@@ -5,12 +5,15 @@ import dev.plinth.server.diagnostics.latency.SlowCallReport;
 import dev.plinth.server.diagnostics.latency.SlowCallReport.Row;
 import java.util.stream.Collectors;
 
-/** Names the causes of slow calls. That is only a note, since a call may be large by intent. */
+/**
+ * The check of {@code plinth ctl doctor} that names the causes of slow calls. Its finding is only a
+ * note, since a call may be large by intent.
+ */
 final class SlowCallRules {
     private static final String TOPIC = "slow calls";
     private static final double SLOW_MILLIS = 50;
 
-    /** Fewer calls have no slowest hundredth. */
+    /** With fewer calls, there is no slowest 1 % to report. */
     private static final int CALLS_MIN = 100;
 
     private static final int CAUSES_MAX = 2;

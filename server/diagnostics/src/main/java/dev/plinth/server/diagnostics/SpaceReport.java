@@ -6,7 +6,7 @@ import dev.plinth.server.observability.SafeText;
 import java.util.List;
 
 /**
- * The result of {@code du}.
+ * The result of {@code plinth ctl du}: how much space the keys take, by prefix.
  *
  * @param history whether the history was measured; etcd's API does not tell it
  * @param prefixes the largest, largest first

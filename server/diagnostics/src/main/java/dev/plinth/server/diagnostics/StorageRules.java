@@ -5,7 +5,10 @@ import dev.plinth.server.diagnostics.MetricsPage.Reading;
 import dev.plinth.server.observability.SafeText;
 import java.util.List;
 
-/** The rules about a member's disk, its database and its backup. */
+/**
+ * The checks of {@code plinth ctl doctor} about a member's disk, its database and its backup. Each
+ * check adds its findings to a {@link RuleEvaluation}.
+ */
 final class StorageRules {
     private static final double MIB = 1 << 20;
     private static final double SYNC_SECONDS_MAX = 0.010;

@@ -24,7 +24,8 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counts the calls of one interval by user, address and prefix. Any thread.
+ * Counts the calls of one interval by user, address and prefix, for {@code plinth ctl top}. Any
+ * thread.
  *
  * <p>A call costs a random number. Only those that the {@link Sampler} picks cost a lock and three
  * lookups. The tables have a fixed size.

@@ -6,7 +6,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * The load of an interval. The lists have only the largest rows, the largest share first.
+ * The result of {@code plinth ctl top}: the load during an interval. The lists have only the
+ * largest rows, the largest share first.
  *
  * @param members the IDs of the members that were measured, in hexadecimal
  * @param seconds length of the interval

@@ -3,7 +3,7 @@ package dev.plinth.server.diagnostics;
 import java.util.Comparator;
 
 /**
- * The load of one user, address or prefix during an interval.
+ * One row of {@code plinth ctl top}: the load of one user, address or prefix during an interval.
  *
  * @param name as {@link dev.plinth.server.observability.SafeText}; empty for calls that have none
  * @param calls calls that have ended, including the failed ones
@@ -44,7 +44,8 @@ public record TrafficRow(
 
     /**
      * The largest of this row's shares of all calls, received bytes, sent bytes and time: from 0 to
-     * 1. The directions count apart, or a writer would vanish behind the watchers of its keys.
+     * 1. The two directions are compared separately. Otherwise the bytes sent to watchers would
+     * hide the client that writes their keys.
      */
     public double shareOf(TrafficRow total) {
         return Math.max(

@@ -11,7 +11,8 @@ import java.util.function.ToLongFunction;
 import java.util.function.UnaryOperator;
 
 /**
- * The load per name, in bounded memory. Not thread-safe.
+ * Sums up the load per user, address or prefix for {@code plinth ctl top}, in bounded memory. Not
+ * thread-safe.
  *
  * <p>When the table is full, it keeps the {@value #KEPT_PER_MEASURE} largest rows by each of calls,
  * bytes in each direction, time and watchers. A name that was dropped begins again at zero, so a

@@ -12,7 +12,11 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 
-/** The calls of the last minutes, in slices of a bounded size. One thread at a time. */
+/**
+ * Keeps the durations of the last ten minutes' calls and the causes of the slow ones, and makes a
+ * {@link SlowCallReport} from them. The data is kept in slices of five seconds, each of a bounded
+ * size. One thread at a time.
+ */
 @SuppressWarnings("EnumOrdinal") // only indexes arrays in memory
 final class CallHistory {
     static final long SLICE_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -28,7 +32,10 @@ final class CallHistory {
         final Durations durations = new Durations();
         final List<Verdict> verdicts = new ArrayList<>();
 
-        /** The time in which there were calls. The two arrays are about that time. */
+        /**
+         * The time in which there were calls. For each {@link Activity}, the two arrays have the
+         * part of that time in which a call would have met it, and how long it ran.
+         */
         long busyNanos;
 
         final long[] presentNanos = new long[Activity.values().length];
@@ -81,7 +88,10 @@ final class CallHistory {
         }
     }
 
-    /** Lets one call stand for two: those with the same cause that are short and most alike. */
+    /**
+     * Merges two slow calls into one with their combined weight. It chooses two with the same cause
+     * that are short and most alike, so that little detail is lost.
+     */
     private static void mergeTwo(List<Verdict> verdicts) {
         int best = 0;
         double leastLoss = Double.MAX_VALUE;

@@ -1,6 +1,9 @@
 package dev.plinth.server.diagnostics.latency;
 
-/** Counts durations in buckets that are at most an eighth wide. One thread at a time. */
+/**
+ * A histogram of the durations of calls. Its buckets grow exponentially: each doubling of the time
+ * has eight of them. One thread at a time.
+ */
 final class Durations {
     /** The first bucket ends at 4 µs, and the last one begins at about a minute. */
     static final int BUCKETS = 176;
@@ -34,7 +37,9 @@ final class Durations {
         }
     }
 
-    /** Lets the calls so far count as at most this many. */
+    /**
+     * Scales all counts down to this total at most, so that older calls weigh less than new ones.
+     */
     void fadeTo(double count) {
         float factor = (float) Math.min(1, count / Math.max(1, count()));
         for (int i = 0; i < BUCKETS; i++) {
@@ -50,7 +55,10 @@ final class Durations {
         return sum;
     }
 
-    /** A time that the slowest calls, this share of all, have at least taken; 0 without calls. */
+    /**
+     * The time that the slowest {@code share} of the calls have at least taken, so 0.01 gives the
+     * p99; 0 without calls.
+     */
     long slowestNanos(double share) {
         double left = share * count();
         for (int i = BUCKETS - 1; i > 0; i--) {

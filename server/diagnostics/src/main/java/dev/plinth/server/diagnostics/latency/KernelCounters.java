@@ -57,7 +57,7 @@ final class KernelCounters {
         this.root = root;
     }
 
-    /** Looks for threads and limits that are new. */
+    /** Looks for new threads and CPU limits, whose counters are read from then on. */
     void search() {
         Path tasks = root.resolve("proc/self/task");
         String[] ids = tasks.toFile().list();
@@ -96,7 +96,7 @@ final class KernelCounters {
 
     private void addThread(Path thread) {
         String name = head(thread.resolve("comm").toFile());
-        // It has the time on a core, and then the time in the queue for one.
+        // This file has the time on a core, and then the time in the queue for one.
         Path times = thread.resolve("schedstat");
         if (startsWithAny(name, REQUEST_THREADS)) {
             counters.put(thread, new Counter(Activity.CORE_WAIT, times, "", 1, 1));
@@ -114,7 +114,10 @@ final class KernelCounters {
         return false;
     }
 
-    /** A parent may have the limit, and a container often sees its own group at the top. */
+    /**
+     * Adds a counter for each cgroup from this one upwards that has a CPU limit. A parent may have
+     * the limit, and a container often sees its own group at the top.
+     */
     private void addLimits(Path top, String group) {
         for (Path at = Path.of(top + group).normalize();
                 at != null && at.startsWith(top);
@@ -144,7 +147,7 @@ final class KernelCounters {
         return sums;
     }
 
-    /** Returns -1 if there is no such number. */
+    /** Parses the number in a column after the label. Returns -1 if there is no such number. */
     private static long number(String text, String label, int column) {
         int at = text.indexOf(label);
         int end = at < 0 ? -1 : text.indexOf('\n', at);

@@ -14,8 +14,10 @@ import java.util.Set;
 import java.util.StringJoiner;
 
 /**
- * Finds what else happened during a call. An overlap is no proof, so it replaces the longest stage
- * as the cause only if it stops all threads, and lasted for a third of the call. Any thread.
+ * Finds which background activities, such as a garbage collection or a checkpoint, overlapped a
+ * slow call, and decides on the call's cause. That is usually its longest stage. An overlap is no
+ * proof, so an activity only becomes the cause if it stops all threads, and lasted for a third of
+ * the call. Any thread.
  */
 final class Overlaps {
     /**
@@ -32,10 +34,13 @@ final class Overlaps {
 
     private static final int CAUSE_PARTS = 3;
 
-    /** Less than a tenth of a call is not worth a mention. */
+    /** An activity is only mentioned if it lasted for more than a tenth of the call. */
     private static final int MENTION_PARTS = 10;
 
-    /** Nor is less than a fiftieth of the time between two samples. */
+    /**
+     * A sampled activity only counts if it took more than a fiftieth of the time between two
+     * samples.
+     */
     private static final int SAMPLE_PARTS = 50;
 
     /** A timer that is this late shows a stall, which may have begun before the timer was due. */
@@ -45,7 +50,10 @@ final class Overlaps {
 
     private final Map<Activity, SpanRing> tracks = new EnumMap<>(Activity.class);
 
-    /** Like {@link Timeline#lateTicks}, which a member that is alone does not have. */
+    /**
+     * The delays of the recorder's own timer. They show stalls like {@link Timeline#lateTicks},
+     * which a cluster's only member does not have.
+     */
     final SpanRing lateTurns = new SpanRing(TRACK_BITS);
 
     Overlaps(Timeline line) {
@@ -96,6 +104,7 @@ final class Overlaps {
         return nanos;
     }
 
+    /** Decides on the cause of a slow call, and lists the activities that overlapped it. */
     Verdict judge(Stages call, int weight) {
         Set<Activity> meanwhile = EnumSet.noneOf(Activity.class);
         for (Activity activity : Activity.values()) {
@@ -139,7 +148,10 @@ final class Overlaps {
         return false;
     }
 
-    /** Such as {@code writing and syncing the log 140.2ms; meanwhile: checkpoint 120.0ms}. */
+    /**
+     * Describes a slow call for the log, such as {@code writing and syncing the log 140.2ms;
+     * meanwhile: checkpoint 120.0ms}.
+     */
     String describe(Stages call) {
         Verdict verdict = judge(call, 1);
         List<Cause> stages = new ArrayList<>(List.of(Cause.values()));

@@ -9,6 +9,9 @@ interface Probes {
      */
     void sample(Overlaps into, long nowNanos, boolean isLeisurely);
 
-    /** Notes the last pause of the collector, if the next one may come before the next sample. */
+    /**
+     * Notes the last pause of the garbage collector, if the next one may come before the next
+     * sample.
+     */
     void catchPause(Overlaps into);
 }

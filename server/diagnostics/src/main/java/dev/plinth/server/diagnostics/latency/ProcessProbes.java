@@ -11,8 +11,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The probes of a real process. None needs a safepoint. The first leisurely sample loads their
- * classes, so that neither a start nor a call waits for that.
+ * Reads what has delayed this process from the JVM's management beans and from {@link
+ * KernelCounters}. None of that needs a safepoint. The classes are loaded by the first sample that
+ * no call waits for, so that neither a start nor a call is delayed.
  *
  * <p>The JVM tells only each collector's last pause, to the millisecond.
  */
@@ -25,7 +26,9 @@ final class ProcessProbes implements Probes {
     private final List<GarbageCollectorMXBean> collectors = new ArrayList<>();
     private long[] collections = new long[0];
 
-    /** Monotonic less wall time, taken early because the wall clock may be set later. */
+    /**
+     * The monotonic time minus the wall time, taken early because the wall clock may be set later.
+     */
     private final long wallOffsetNanos;
 
     /** The monotonic time from which the collectors count. */

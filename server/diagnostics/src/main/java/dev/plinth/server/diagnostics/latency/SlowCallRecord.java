@@ -14,7 +14,8 @@ import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Keeps the causes of a member's slowest calls.
+ * Finds and keeps the causes of a member's slowest calls, for {@code plinth ctl doctor} and the
+ * log.
  *
  * <p>A fast call costs one increment. One among the slowest 3 % of the recent ones also has its
  * stages looked up, after its response, while the time line still has them. The rest is done once a
@@ -25,15 +26,19 @@ public final class SlowCallRecord implements SlowCallRecorder {
     public static final long TURN_NANOS = 1_000_000_000L;
 
     /**
-     * After this many picks in a turn, only every second slow call is picked, and so on. Each
-     * doubling of the time counts by itself, so that rare long calls are not lost among the others.
+     * After this many picks in a turn, only every second slow call is picked, and so on. Calls
+     * whose durations differ by a factor of two are counted separately, so that rare long calls are
+     * not lost among the others.
      */
     static final int PICKS_PER_STEP = 16;
 
-    /** More than is reported, because the limit follows the calls with a delay. */
+    /**
+     * The share of the calls that are examined. It is more than the 1 % that is reported, because
+     * the threshold for slow calls adapts with a delay.
+     */
     private static final double EXAMINED_SHARE = 0.03;
 
-    /** How many earlier calls the limit remembers, beside those of the last turn. */
+    /** How many earlier calls count for that threshold, beside those of the last turn. */
     private static final int REMEMBERED_CALLS = 200;
 
     /** How often the lines of the log may ask for a fresh sample. */
@@ -128,7 +133,10 @@ public final class SlowCallRecord implements SlowCallRecorder {
         }
     }
 
-    /** The caller may be the apply loop, which an exception would stop. */
+    /**
+     * Logs the first fault instead of throwing it. The caller may be the apply loop, which an
+     * exception would stop.
+     */
     private void failed(RuntimeException fault) {
         if (!hasFailed.getAndSet(true)) {
             log.error("cannot examine a slow call", fault);
@@ -199,7 +207,10 @@ public final class SlowCallRecord implements SlowCallRecorder {
         adaptLimit(fresh);
     }
 
-    /** It falls at once and rises slowly, so that a bad second hides no calls of the next ones. */
+    /**
+     * Adapts the threshold from which a call counts as slow. It falls at once and rises slowly, so
+     * that one bad second does not hide the slow calls of the next seconds.
+     */
     private void adaptLimit(Durations fresh) {
         recent.fadeTo(REMEMBERED_CALLS);
         recent.add(fresh);

@@ -32,7 +32,8 @@ public record SlowCallReport(
      *
      * @param callMillis the median of their times
      * @param causeMillis the median of the parts that the cause accounts for
-     * @param meanwhile what overlapped them more often than chance, by a quarter of them
+     * @param meanwhile the activities whose share of these calls is at least 25 percentage points
+     *     above their share of the time
      */
     public record Row(
             String cause,
@@ -46,10 +47,11 @@ public record SlowCallReport(
     public record Share(String activity, double share) {}
 
     /**
-     * An activity. It is a suspect only if {@code share} is well above {@code shareOfTime}.
+     * How often a background activity overlapped the slow calls. It is a likely cause only if
+     * {@code share} is well above {@code shareOfTime}.
      *
-     * @param share of the slow calls that it overlapped
-     * @param shareOfTime in which any call would have met it
+     * @param share the share of the slow calls that it overlapped
+     * @param shareOfTime the share of the time in which any call would have met it
      * @param millisPerSecond how long it ran, summed over threads
      * @param isSampled whether it is only known to have happened in the same second
      */

@@ -7,11 +7,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The time of one call, split into stages that add up to it.
+ * The time of one slow call, split into stages that add up to it. The stages are reconstructed from
+ * the {@link Timeline} when the call ends.
  *
- * <p>A call does not know its entry. But a write gets its result while its batch is applied, so it
- * is in the last batch that began before its end. We follow the first entries of that batch which
- * came after the proposal. For a write that failed, we follow the next entries as far as they got.
+ * <p>A call does not know the index of its log entry. But a write gets its result while its batch
+ * is applied, so it is in the last batch that began before its end. We follow the first entries of
+ * that batch which came after the proposal. For a write that failed, we follow the next entries as
+ * far as they got.
  */
 @SuppressWarnings("EnumOrdinal") // only indexes an array in memory
 final class Stages {
@@ -30,7 +32,13 @@ final class Stages {
         this.reachedNanos = startNanos;
     }
 
-    /** Call this as the call ends. The times are those of a {@code SlowCallRecorder}. */
+    /**
+     * Splits a call that has just ended.
+     *
+     * @param begun when a write was proposed, or a read could look at the keys; 0 if it did not get
+     *     that far
+     * @param found when a read was complete; 0 for a write
+     */
     static Stages of(Timeline line, long start, long begun, long found, long end, boolean isOk) {
         Stages stages = new Stages(start, end);
         if (found != 0) {
@@ -142,6 +150,7 @@ final class Stages {
         return null;
     }
 
+    /** Assigns the time from the end of the previous stage up to this moment to a stage. */
     private void until(long timeNanos, Cause stage) {
         long next = Math.clamp(timeNanos, reachedNanos, endNanos);
         nanos[stage.ordinal()] += next - reachedNanos;
