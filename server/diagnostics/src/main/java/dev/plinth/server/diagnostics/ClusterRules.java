@@ -15,21 +15,21 @@ final class ClusterRules {
     private static final int PROBES_MIN = 3;
     private static final int ELECTIONS_MIN = 5;
 
-    private final RuleEvaluation exam;
+    private final RuleEvaluation evaluation;
     private final MemberFacts facts;
     private final MetricsPage metrics;
 
-    private ClusterRules(RuleEvaluation exam) {
-        this.exam = exam;
-        this.facts = exam.facts;
-        this.metrics = exam.metrics;
+    private ClusterRules(RuleEvaluation evaluation) {
+        this.evaluation = evaluation;
+        this.facts = evaluation.facts;
+        this.metrics = evaluation.metrics;
     }
 
-    static void apply(RuleEvaluation exam) {
-        ClusterRules rules = new ClusterRules(exam);
+    static void apply(RuleEvaluation evaluation) {
+        ClusterRules rules = new ClusterRules(evaluation);
         rules.leader();
         rules.alarms();
-        new TreeSet<>(exam.facts.peers().keySet()).forEach(rules::peer);
+        new TreeSet<>(evaluation.facts.peers().keySet()).forEach(rules::peer);
         rules.summarizePeers();
         rules.roundTrips();
         rules.versions();
@@ -38,13 +38,13 @@ final class ClusterRules {
     private void leader() {
         double elections = metrics.value("etcd_server_leader_changes_seen_total");
         if (metrics.value("etcd_server_has_leader") == 0) {
-            exam.found(
+            evaluation.found(
                     Severity.ERROR,
                     "leader",
                     "there is no leader",
                     "Start members until more than half of them run, and check that they reach each other.");
         } else if (elections >= ELECTIONS_MIN && elections > facts.upSeconds() / 3600) {
-            exam.found(
+            evaluation.found(
                     Severity.WARNING,
                     "leader",
                     "the leader has changed "
@@ -53,12 +53,12 @@ final class ClusterRules {
                             + Amounts.seconds(facts.upSeconds()),
                     "Unless members were restarted, look for a slow disk or network, or raise --election-timeout.");
         }
-        exam.otherwise("leader", "there is one", 0);
+        evaluation.otherwise("leader", "there is one", 0);
     }
 
     private void alarms() {
         for (String alarm : new TreeSet<>(facts.alarms())) {
-            exam.found(
+            evaluation.found(
                     Severity.ERROR,
                     "alarms",
                     SafeText.of(alarm) + " is raised, so writes are refused",
@@ -66,7 +66,7 @@ final class ClusterRules {
                             ? "See who takes the space with plinth ctl du. Delete or compact, run defrag --cluster, then alarm disarm (for a keyspace: keyspace update --quota, then keyspace disarm)."
                             : "Compare the members with plinth ctl endpoint hashkv --cluster, and follow \"Members with different keys\" in docs/operate/troubleshooting.md (for a keyspace: keyspace repair, then keyspace disarm).");
         }
-        exam.otherwise("alarms", "none", 0);
+        evaluation.otherwise("alarms", "none", 0);
     }
 
     private void peer(String id) {
@@ -75,7 +75,7 @@ final class ClusterRules {
                 metrics.all("etcd_network_active_peers").stream()
                         .anyMatch(peer -> peer.label("Remote").equals(id) && peer.value() > 0);
         if (!isConnected) {
-            exam.found(
+            evaluation.found(
                     Severity.WARNING,
                     "peers",
                     "there is no connection to " + name,
@@ -83,7 +83,7 @@ final class ClusterRules {
             return;
         }
         if (roundTrip(id) > facts.electionSeconds() / 10) {
-            exam.found(
+            evaluation.found(
                     Severity.WARNING,
                     "peers",
                     "the round trip to "
@@ -95,7 +95,7 @@ final class ClusterRules {
         }
         double ahead = clockAhead(id);
         if (Math.abs(ahead) > CLOCK_SECONDS_MAX) {
-            exam.found(
+            evaluation.found(
                     Severity.WARNING,
                     "clocks",
                     "the clock of "
@@ -128,7 +128,7 @@ final class ClusterRules {
             return;
         }
         double longest = peers.stream().mapToDouble(this::roundTrip).max().orElse(0);
-        exam.otherwise(
+        evaluation.otherwise(
                 "peers",
                 longest == 0
                         ? "all connected"
@@ -137,7 +137,7 @@ final class ClusterRules {
         if (metrics.has("plinth_peer_clock_offset_seconds")) {
             double apart =
                     peers.stream().mapToDouble(id -> Math.abs(clockAhead(id))).max().orElse(0);
-            exam.otherwise("clocks", "at most " + Amounts.seconds(apart) + " apart", apart);
+            evaluation.otherwise("clocks", "at most " + Amounts.seconds(apart) + " apart", apart);
         }
     }
 
@@ -146,7 +146,7 @@ final class ClusterRules {
             return;
         }
         switch (current("plinth_raft_one_round_trip", "state")) {
-            case "in_use" -> exam.otherwise("round trips", "one, from any member", 0);
+            case "in_use" -> evaluation.otherwise("round trips", "one, from any member", 0);
             case "off" ->
                     twoRoundTrips(
                             "--one-round-trip is off", "Remove that flag, unless you need it off.");
@@ -167,7 +167,7 @@ final class ClusterRules {
     }
 
     private void twoRoundTrips(String reason, String remedy) {
-        exam.found(
+        evaluation.found(
                 Severity.NOTE,
                 "round trips",
                 "calls at a follower take two, because " + reason,
@@ -178,7 +178,7 @@ final class ClusterRules {
         String own = current("etcd_server_version", "server_version");
         String cluster = current("etcd_cluster_version", "cluster_version");
         if (!cluster.isEmpty() && !own.startsWith(cluster + ".") && !own.equals(cluster)) {
-            exam.found(
+            evaluation.found(
                     Severity.NOTE,
                     "versions",
                     "it runs "
@@ -187,7 +187,7 @@ final class ClusterRules {
                             + SafeText.of(cluster),
                     "Once all members run the new version and you need no way back, plinth ctl upgrade raises it.");
         }
-        exam.otherwise("versions", SafeText.of(facts.version()), 0);
+        evaluation.otherwise("versions", SafeText.of(facts.version()), 0);
     }
 
     private String current(String metric, String label) {

@@ -23,22 +23,22 @@ final class StorageRules {
     private static final double BACKUP_LAG_SECONDS_MAX = 60;
     private static final double BACKUP_CHECK_SECONDS = 5;
 
-    private final RuleEvaluation exam;
+    private final RuleEvaluation evaluation;
     private final MetricsPage metrics;
     private final double size;
     private final double inUse;
     private final double quota;
 
-    private StorageRules(RuleEvaluation exam) {
-        this.exam = exam;
-        this.metrics = exam.metrics;
+    private StorageRules(RuleEvaluation evaluation) {
+        this.evaluation = evaluation;
+        this.metrics = evaluation.metrics;
         this.size = metrics.value("etcd_mvcc_db_total_size_in_bytes");
         this.inUse = metrics.value("etcd_mvcc_db_total_size_in_use_in_bytes");
         this.quota = metrics.value("etcd_server_quota_backend_bytes");
     }
 
-    static void apply(RuleEvaluation exam) {
-        StorageRules rules = new StorageRules(exam);
+    static void apply(RuleEvaluation evaluation) {
+        StorageRules rules = new StorageRules(evaluation);
         rules.files();
         rules.disk();
         rules.quota();
@@ -49,7 +49,7 @@ final class StorageRules {
     private void files() {
         if (metrics.value("plinth_damaged_pages") > 0
                 || metrics.value("plinth_damage_stops_writes") > 0) {
-            exam.found(
+            evaluation.found(
                     Severity.ERROR,
                     "disk",
                     metrics.value("plinth_damage_stops_writes") > 0
@@ -57,7 +57,7 @@ final class StorageRules {
                             : "a page of the database is damaged",
                     "Replace this member, or restore a snapshot if it is the only one. Its log names the page.");
         } else if (metrics.value("plinth_scrub_damage_total") > 0) {
-            exam.found(
+            evaluation.found(
                     Severity.ERROR,
                     "disk",
                     "scrubbing has found damaged files",
@@ -65,7 +65,7 @@ final class StorageRules {
         }
         for (Reading warning : metrics.all("plinth_storage_warning")) {
             if (!warning.label("level").equals("info")) {
-                exam.found(
+                evaluation.found(
                         warning.label("level").equals("error") ? Severity.WARNING : Severity.NOTE,
                         "disk",
                         "the storage check at the start objects to: "
@@ -74,7 +74,7 @@ final class StorageRules {
             }
         }
         if (metrics.value("plinth_audit_failing") > 0) {
-            exam.found(
+            evaluation.found(
                     Severity.WARNING,
                     "disk",
                     "the audit log cannot be written",
@@ -85,7 +85,7 @@ final class StorageRules {
     private void disk() {
         double running = metrics.value("plinth_wal_sync_running_seconds");
         if (running > 1) {
-            exam.found(
+            evaluation.found(
                     Severity.ERROR,
                     "disk",
                     "a sync of the log has been running for " + Amounts.seconds(running),
@@ -97,13 +97,13 @@ final class StorageRules {
                         .min()
                         .orElse(Double.NaN);
         if (free < FREE_BYTES_MIN || metrics.value("plinth_wal_out_of_space") > 0) {
-            exam.found(
+            evaluation.found(
                     Severity.ERROR,
                     "disk",
                     "the disk is full",
                     "Free some space, or enlarge the volume.");
         } else if (free < inUse + FREE_BYTES_MIN) {
-            exam.found(
+            evaluation.found(
                     Severity.WARNING,
                     "disk",
                     "only " + Amounts.bytes(free) + " are free, too little to receive a snapshot",
@@ -113,14 +113,14 @@ final class StorageRules {
                 metrics.quantile(
                         "etcd_disk_wal_fsync_duration_seconds", 0.99, SYNCS_MIN, _ -> true);
         if (p99 > SYNC_SECONDS_MAX) {
-            exam.found(
+            evaluation.found(
                     Severity.WARNING,
                     "disk",
                     "syncs of the log are slow: p99 " + Amounts.seconds(p99) + " since the start",
                     "Measure it with plinth disk bench. Give the log a faster disk, or one of its own (--wal-dir).");
         }
         String syncs = p99 == 0 ? "too few syncs to judge" : "sync p99 " + Amounts.seconds(p99);
-        exam.otherwise(
+        evaluation.otherwise(
                 "disk",
                 Double.isNaN(free) ? syncs : syncs + ", " + Amounts.bytes(free) + " free",
                 p99);
@@ -134,7 +134,7 @@ final class StorageRules {
                                 .formatted(Amounts.bytes(size), Amounts.percent(share))
                         : "the database has " + Amounts.bytes(size) + " and no quota";
         if (share >= 0.8) {
-            exam.found(
+            evaluation.found(
                     share >= 0.95 ? Severity.ERROR : Severity.WARNING,
                     "quota",
                     text,
@@ -144,20 +144,21 @@ final class StorageRules {
                                     + " are in use: run plinth ctl defrag --cluster."
                             : "See who takes the space with plinth ctl du. Delete or compact, then defragment; or raise --quota-backend-bytes (for a keyspace: ctl keyspace update --quota).");
         } else if (size > 100 * MIB && inUse < size / 2) {
-            exam.found(
+            evaluation.found(
                     Severity.NOTE,
                     "quota",
                     text + ", but only " + Amounts.bytes(inUse) + " are in use",
                     "plinth ctl defrag --cluster returns the rest.");
         }
-        exam.otherwise("quota", text, share);
+        evaluation.otherwise("quota", text, share);
     }
 
     private void compaction() {
         double compacted = Math.max(0, metrics.value("etcd_debugging_mvcc_compact_revision"));
         double revisions = metrics.value("etcd_debugging_mvcc_current_revision") - compacted;
         double last = metrics.value("etcd_debugging_mvcc_db_compaction_last");
-        double since = last > 0 ? exam.facts.nowSeconds() - last : exam.facts.upSeconds();
+        double since =
+                last > 0 ? evaluation.facts.nowSeconds() - last : evaluation.facts.upSeconds();
         // Large values fill the quota with few revisions.
         boolean isMuch =
                 revisions > REVISIONS_MAX
@@ -169,7 +170,7 @@ final class StorageRules {
                         + (revisions == 1 ? " revision" : " revisions")
                         + " of history";
         if (isMuch && (compacted == 0 || since > DAY_SECONDS)) {
-            exam.found(
+            evaluation.found(
                     Severity.WARNING,
                     "compaction",
                     history
@@ -177,12 +178,12 @@ final class StorageRules {
                             + (compacted == 0 ? "ever" : "for " + Amounts.seconds(since)),
                     "Set --auto-compaction-retention=1h. Under Kubernetes, check the API server's --etcd-compaction-interval instead.");
         }
-        exam.otherwise("compaction", history, revisions);
+        evaluation.otherwise("compaction", history, revisions);
     }
 
     private void backup() {
         if (!metrics.has("plinth_backup_in_charge")) {
-            exam.found(
+            evaluation.found(
                     Severity.NOTE,
                     "backup",
                     RuleEvaluation.NO_BACKUP,
@@ -195,7 +196,7 @@ final class StorageRules {
         String remedy =
                 "Check that the target of --backup-url is reachable and has room. The member's log has the error.";
         if (lag > BACKUP_LAG_SECONDS_MAX) {
-            exam.found(
+            evaluation.found(
                     Severity.WARNING,
                     "backup",
                     "the changes of the last " + Amounts.seconds(lag) + " are not backed up",
@@ -204,13 +205,14 @@ final class StorageRules {
                 && metrics.has("plinth_backup_revision")
                 && metrics.value("plinth_backup_revision") == 0) {
             // A new leader needs a moment for its first check.
-            exam.found(
+            evaluation.found(
                     lag > BACKUP_CHECK_SECONDS ? Severity.WARNING : Severity.NOTE,
                     "backup",
                     "the leader has found nothing that it can restore yet",
                     remedy);
         } else if (!isInCharge && metrics.value("etcd_server_is_leader") > 0) {
-            exam.found(Severity.WARNING, "backup", "the leader is not making the backup", remedy);
+            evaluation.found(
+                    Severity.WARNING, "backup", "the leader is not making the backup", remedy);
         }
         List<String> keyspaces =
                 metrics.all("plinth_keyspace_backup_in_trouble").stream()
@@ -218,7 +220,7 @@ final class StorageRules {
                         .sorted()
                         .toList();
         if (!keyspaces.isEmpty()) {
-            exam.found(
+            evaluation.found(
                     Severity.WARNING,
                     "backup",
                     "the backup of these keyspaces fails or is behind: "
@@ -231,7 +233,7 @@ final class StorageRules {
         if (metrics.value("plinth_backup_losses_total")
                         + metrics.value("plinth_keyspace_backup_losses_total")
                 > 0) {
-            exam.found(
+            evaluation.found(
                     Severity.NOTE,
                     "backup",
                     "stored objects have been missing or unreadable since the start",
@@ -240,10 +242,11 @@ final class StorageRules {
         String copy =
                 copied > 0
                         ? ", last full copy "
-                                + Amounts.seconds(Math.max(0, exam.facts.nowSeconds() - copied))
+                                + Amounts.seconds(
+                                        Math.max(0, evaluation.facts.nowSeconds() - copied))
                                 + " ago"
                         : "";
-        exam.otherwise(
+        evaluation.otherwise(
                 "backup",
                 isInCharge
                         ? Amounts.seconds(lag) + " behind" + copy

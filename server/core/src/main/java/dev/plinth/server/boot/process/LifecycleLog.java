@@ -36,8 +36,9 @@ public final class LifecycleLog {
 
     public void settings(boolean isRestart) {
         ServerConfig.Raft raft = config.raft();
-        MaintenanceConfig chores = config.maintenance();
-        String retention = GoDuration.format(Math.max(chores.keptNanos(), chores.keptRevisions()));
+        MaintenanceConfig maintenance = config.maintenance();
+        String retention =
+                GoDuration.format(Math.max(maintenance.keptNanos(), maintenance.keptRevisions()));
         log.info(
                 "starting an etcd server",
                 "etcd-version",
@@ -117,17 +118,17 @@ public final class LifecycleLog {
                 "initial-corrupt-check",
                 config.gates().isOn(Gate.INITIAL_CORRUPT_CHECK),
                 "corrupt-check-time-interval",
-                GoDuration.format(chores.corruptCheckNanos()),
+                GoDuration.format(maintenance.corruptCheckNanos()),
                 "compact-check-time-interval",
-                GoDuration.format(chores.compactHashCheckNanos()),
+                GoDuration.format(maintenance.compactHashCheckNanos()),
                 "auto-compaction-mode",
-                chores.keptRevisions() > 0 ? "revision" : "periodic",
+                maintenance.keptRevisions() > 0 ? "revision" : "periodic",
                 "auto-compaction-retention",
                 retention,
                 "auto-compaction-interval",
                 retention,
                 "downgrade-check-interval",
-                GoDuration.format(chores.downgradeCheckNanos()),
+                GoDuration.format(maintenance.downgradeCheckNanos()),
                 "max-learners",
                 config.cluster().learnersMax(),
                 "v2-deprecation",

@@ -25,8 +25,8 @@ final class Comparison {
 
     private Comparison() {}
 
-    static boolean holds(Compare compare, ReadView view, CancellationCheck checkpoint) {
-        checkpoint.pass();
+    static boolean holds(Compare compare, ReadView view, CancellationCheck cancellation) {
+        cancellation.pass();
         RangeQuery query = query(compare);
         RangeResult pairs = view.pieceWithin(query, RangeSize.PIECE_COPIED_BYTES);
         if (pairs.size() == 0) {
@@ -41,7 +41,7 @@ final class Comparison {
             if (!pairs.more()) {
                 return true;
             }
-            checkpoint.pass();
+            cancellation.pass();
             RangeQuery next = RangeQueries.piece(query, RangeQueries.keyAfter(pairs), PIECE_KEYS);
             pairs = view.pieceWithin(next, RangeSize.PIECE_COPIED_BYTES);
         }

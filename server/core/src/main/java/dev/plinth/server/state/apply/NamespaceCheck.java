@@ -44,10 +44,10 @@ public final class NamespaceCheck {
     }
 
     /** Checks a transaction, on the path that it takes on this view. */
-    public void check(TxnRequest request, ReadView view, CancellationCheck checkpoint)
+    public void check(TxnRequest request, ReadView view, CancellationCheck cancellation)
             throws RefusedException {
         if (!quotas.isEmpty()) {
-            check(request, view, TxnPath.choose(request, view, checkpoint));
+            check(request, view, TxnPath.choose(request, view, cancellation));
         }
     }
 

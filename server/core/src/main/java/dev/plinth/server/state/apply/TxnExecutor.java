@@ -159,20 +159,20 @@ public final class TxnExecutor {
      * @throws dev.plinth.mvcc.error.MvccException if a range's revision was compacted or is in the
      *     future
      */
-    public ApplyResult.Done read(TxnRequest request, ReadView view, CancellationCheck checkpoint)
+    public ApplyResult.Done read(TxnRequest request, ReadView view, CancellationCheck cancellation)
             throws RefusedException {
         return new ApplyResult.Done(
-                view.revision(), ResponseBody.of(response(request, view, checkpoint)));
+                view.revision(), ResponseBody.of(response(request, view, cancellation)));
     }
 
     /** Like {@link #read}, but returns the response as a message without a header. */
-    public TxnResponse response(TxnRequest request, ReadView view, CancellationCheck checkpoint)
+    public TxnResponse response(TxnRequest request, ReadView view, CancellationCheck cancellation)
             throws RefusedException {
-        TxnPath path = checked(request, view, checkpoint);
+        TxnPath path = checked(request, view, cancellation);
         boolean succeeded = path.take();
         TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
         for (RequestOp op : TxnPath.branch(request, succeeded)) {
-            checkpoint.pass();
+            cancellation.pass();
             RangeResponse range = rangeResponse(view.range(query(op.getRequestRange())), view);
             response.addResponses(ResponseOp.newBuilder().setResponseRange(range));
         }
@@ -203,9 +203,9 @@ public final class TxnExecutor {
      * Evaluates the compares, and throws if the transaction is rejected. Its reads count in the
      * metrics even then, as in etcd.
      */
-    private TxnPath checked(TxnRequest request, ReadView view, CancellationCheck checkpoint)
+    private TxnPath checked(TxnRequest request, ReadView view, CancellationCheck cancellation)
             throws RefusedException {
-        TxnPath path = TxnPath.choose(request, view, checkpoint);
+        TxnPath path = TxnPath.choose(request, view, cancellation);
         try {
             check(request, view, path);
         } catch (RefusedException e) {
@@ -217,9 +217,9 @@ public final class TxnExecutor {
     }
 
     /** Throws if the transaction would be rejected in this state. */
-    public void check(TxnRequest request, ReadView view, CancellationCheck checkpoint)
+    public void check(TxnRequest request, ReadView view, CancellationCheck cancellation)
             throws RefusedException {
-        check(request, view, TxnPath.choose(request, view, checkpoint));
+        check(request, view, TxnPath.choose(request, view, cancellation));
     }
 
     /**

@@ -19,26 +19,26 @@ final class TxnPath {
 
     private TxnPath() {}
 
-    static TxnPath choose(TxnRequest request, ReadView view, CancellationCheck checkpoint) {
+    static TxnPath choose(TxnRequest request, ReadView view, CancellationCheck cancellation) {
         TxnPath path = new TxnPath();
-        path.add(request, view, checkpoint);
+        path.add(request, view, cancellation);
         return path;
     }
 
-    private void add(TxnRequest request, ReadView view, CancellationCheck checkpoint) {
-        boolean succeeded = compare(request, view, checkpoint);
+    private void add(TxnRequest request, ReadView view, CancellationCheck cancellation) {
+        boolean succeeded = compare(request, view, cancellation);
         branches.add(succeeded);
         for (RequestOp op : branch(request, succeeded)) {
             if (op.hasRequestTxn()) {
-                add(op.getRequestTxn(), view, checkpoint);
+                add(op.getRequestTxn(), view, cancellation);
             }
         }
     }
 
-    private boolean compare(TxnRequest request, ReadView view, CancellationCheck checkpoint) {
+    private boolean compare(TxnRequest request, ReadView view, CancellationCheck cancellation) {
         for (Compare compare : request.getCompareList()) {
             lookups++;
-            if (!Comparison.holds(compare, view, checkpoint)) {
+            if (!Comparison.holds(compare, view, cancellation)) {
                 return false;
             }
         }

@@ -16,7 +16,7 @@ final class InFlightLimiter {
          * Tells the call that it has a place in this limiter now. This method must neither block
          * nor call {@link InFlightLimiter#leave}.
          */
-        void admitted(InFlightLimiter window);
+        void admitted(InFlightLimiter limiter);
     }
 
     /** How many calls may step aside to find out whether the receiver answers others promptly. */

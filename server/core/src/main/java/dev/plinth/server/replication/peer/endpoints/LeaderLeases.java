@@ -102,7 +102,7 @@ public final class LeaderLeases implements LeaseCalls {
     private final long timeoutNanos;
     private final Clock clock;
     private final Executor reads;
-    private final Map<Way, InFlightLimiter> windows = new ConcurrentHashMap<>();
+    private final Map<Way, InFlightLimiter> limiters = new ConcurrentHashMap<>();
 
     /**
      * @param reads decodes lists of keys
@@ -197,40 +197,40 @@ public final class LeaderLeases implements LeaseCalls {
                 return;
             }
             target = new Target(leaderId, PeerUrl.of(urls.get(attempts++ % urls.size())));
-            InFlightLimiter window =
-                    windows.computeIfAbsent(
+            InFlightLimiter limiter =
+                    limiters.computeIfAbsent(
                             new Way(leaderId, kind),
                             way ->
                                     new InFlightLimiter(
                                             way.kind().inFlightMax, way.kind().overdueMax));
             long left = Math.max(1, deadlineNanos - clock.monotonicNanos());
-            if (window.enter(this)) {
+            if (limiter.enter(this)) {
                 // A paused leader does not respond, and there may already be another one.
-                send(window, Math.min(left, ATTEMPT_NANOS_MAX));
+                send(limiter, Math.min(left, ATTEMPT_NANOS_MAX));
                 return;
             }
             var deadline = dialer.nextLoop().schedule(this::timeOut, left, TimeUnit.NANOSECONDS);
             var _ =
                     result.whenComplete((_, _) -> {
                         deadline.cancel(false);
-                        window.forget(this);
+                        limiter.forget(this);
                     });
         }
 
         @Override
-        public void admitted(InFlightLimiter window) {
-            dialer.nextLoop().execute(() -> sendAfterWait(window));
+        public void admitted(InFlightLimiter limiter) {
+            dialer.nextLoop().execute(() -> sendAfterWait(limiter));
         }
 
-        private void sendAfterWait(InFlightLimiter window) {
+        private void sendAfterWait(InFlightLimiter limiter) {
             if (result.isDone() || member.leaderId() != target().leaderId()) {
-                window.leave();
+                limiter.leave();
                 attempt();
             } else {
                 // The attempt gets the full time, even beyond the deadline. A timeout closes the
                 // connection, and with only the time that is left, all attempts from a long queue
                 // would time out.
-                send(window, ATTEMPT_NANOS_MAX);
+                send(limiter, ATTEMPT_NANOS_MAX);
             }
         }
 
@@ -238,8 +238,8 @@ public final class LeaderLeases implements LeaseCalls {
             return Objects.requireNonNull(target);
         }
 
-        private void send(InFlightLimiter window, long limitNanos) {
-            InFlightLimiter.Place place = window.new Place();
+        private void send(InFlightLimiter limiter, long limitNanos) {
+            InFlightLimiter.Place place = limiter.new Place();
             Future<?> overdue =
                     kind.overdueMax == 0
                             ? null
