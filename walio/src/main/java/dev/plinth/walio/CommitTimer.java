@@ -1,6 +1,9 @@
 package dev.plinth.walio;
 
-/** Start times of the running and the last commit. The log writer sets them; any thread reads. */
+/**
+ * Records when the running commit and the last commit of the write-ahead log began, so that other
+ * threads can notice a stalled disk. The log writer sets the times; any thread may read them.
+ */
 final class CommitTimer {
     /** Means that no commit is running. */
     private static final long NONE = 0;
@@ -22,11 +25,16 @@ final class CommitTimer {
         startedNanos = NONE;
     }
 
+    /**
+     * The time since the start of the last finished commit; {@link Long#MAX_VALUE} if there is
+     * none.
+     */
     long lastAgeNanos(long nowNanos) {
         long started = lastStartedNanos;
         return started == NONE ? Long.MAX_VALUE : Math.max(0, nowNanos - started);
     }
 
+    /** How long the running commit has taken so far; 0 if none is running. */
     long runningNanos(long nowNanos) {
         long started = startedNanos;
         // Negative if the commit started after the caller looked at the clock.

@@ -13,8 +13,8 @@ import java.nio.file.Path;
  * Finds out whether the log can bypass the page cache (O_DIRECT) in a directory. The file system
  * may not support direct writes, or the device may need blocks of 8 or 16 KiB, while the log writes
  * blocks of 4 KiB. Newer kernels report this ({@code STATX_DIOALIGN}). Older ones do not, and some
- * file systems refuse a write although they allow the open, so this also writes one block.
- * Stateless.
+ * file systems refuse a write although they allow the open, so this class also tries to write one
+ * block. Stateless.
  */
 final class DirectWrites {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
@@ -43,6 +43,7 @@ final class DirectWrites {
         }
     }
 
+    /** Tries a direct write. Returns why it is not possible, or an empty string if it is. */
     private static String refusal(Disk disk, Path path) throws IOException {
         boolean isOpen = false;
         try (DiskFile file =

@@ -3,25 +3,31 @@ package dev.plinth.walio;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Says when the next segment gets another piece of zeros. Written all at once, they would slow down
- * every commit for a second. So they follow the log: the next segment is complete when the log has
- * used half of the room in the current one. An idle log gets its zeros anyway, so that a burst
- * finds them.
+ * Decides when the filler writes the next piece of zeros into the next log segment. The filler is
+ * the background work of {@link SegmentAllocator}, which fills each segment with zeros before the
+ * log uses it.
  *
- * <p>Zeros save a commit the same time whatever its size, and double what the disk has to write. So
- * a filler that is behind pauses while the commits are large, and finally only reserves the rest.
- * If the flood ends before that, the missing zeros are spread over the room that is left.
+ * <p>Writing all zeros at once would slow down every commit for a second. So the filler keeps pace
+ * with the log: the next segment is complete when the log has used half of the room in the current
+ * one. While the log is idle, the filler goes on anyway, so that a burst of writes finds the
+ * segment ready.
  *
- * <p>An elastic log gets nothing while it is idle, and its first piece only after a quarter of the
- * current segment. By then, its pace is known.
+ * <p>Zeros save the same time for a small commit as for a large one, but they double what the disk
+ * has to write. So during a <em>flood</em>, which is a series of large commits, a filler that is
+ * behind pauses. When the current segment is nearly full, it only reserves the rest of the next
+ * one. If the flood ends before that, the missing zeros are spread over the room that is left.
+ *
+ * <p>An {@linkplain WalOptions#isElastic elastic} log gets no zeros while it is idle, and its first
+ * piece only after it has used a quarter of the current segment. By then, its write rate is known,
+ * which decides the next segment's size.
  *
  * <p>The log writer calls {@link #advanceTo}. The other methods need the allocator's lock.
  */
 final class FillPace {
-    /** The next commit's flush takes a tenth of a millisecond longer for this much. */
+    /** The usual piece. It makes the next commit's sync a tenth of a millisecond longer. */
     static final int SMALL_PIECE_BYTES = 64 << 10;
 
-    /** For a filler that is behind, and while nobody writes. */
+    /** The piece for a filler that is behind, and for an idle log. */
     static final int LARGE_PIECE_BYTES = 256 << 10;
 
     /** A log without commits gets a piece this often. */
@@ -32,7 +38,10 @@ final class FillPace {
     /** A few small commits between large ones do not end a flood. */
     static final int SMALL_COMMITS_AFTER_FLOOD = 8;
 
-    /** Fewer missing zeros come at once, or a steady mix of commits would put them off for ever. */
+    /**
+     * After a pause, up to this many missing zeros are written at once instead of being spread out.
+     * Otherwise, a steady mix of large and small commits would put them off for ever.
+     */
     private static final long CATCH_UP_BYTES_MAX = 4 << 20;
 
     private static final long NEVER = Long.MAX_VALUE;
@@ -51,16 +60,19 @@ final class FillPace {
     private long resumedPosition;
     private long resumedZeros;
 
-    // Each side writes its field before it reads the other's, so no wake-up is lost.
+    // The log writer sets position and then reads wakePosition. The filler does the reverse, so no
+    // wake-up is lost.
     private volatile long position;
     private volatile long wakePosition = NEVER;
 
     private volatile boolean areCommitsLarge;
 
-    /** Since the last large one. Only for the log writer. */
+    /** The number of commits since the last large one. Only the log writer uses it. */
     private int smallCommits = SMALL_COMMITS_AFTER_FLOOD;
 
+    /** The log's position at the filler's last look. If it stays the same, the log is idle. */
     private long seenPosition = -1;
+
     private long seenNanos;
 
     FillPace(long segmentBytes) {
@@ -100,8 +112,10 @@ final class FillPace {
     }
 
     /**
-     * The size of the piece to write now. If it is 0, {@link #advanceTo} reports the commit that
-     * makes one due.
+     * Returns the size of the piece to write now. If that is 0, {@link #advanceTo} returns true for
+     * the commit that makes a piece due.
+     *
+     * @param zeroedTo the offset up to which the next segment has zeros
      */
     int takePiece(long zeroedTo, long nowNanos) {
         if (isPaused && !areCommitsLarge) {
@@ -152,6 +166,7 @@ final class FillPace {
         resumedZeros = 0;
     }
 
+    /** The position that the log must reach before the piece that starts at this offset is due. */
     private long duePosition(long zeroedTo) {
         double share = (double) (zeroedTo - resumedZeros) / Math.max(1, nextBytes - resumedZeros);
         long from = Math.max(firstPosition(), resumedPosition);

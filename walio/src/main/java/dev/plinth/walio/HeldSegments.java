@@ -7,8 +7,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The segments that this process has locked, oldest first. The log writes to the last one. Any
- * thread.
+ * The files (segments) of the write-ahead log that this process keeps open and locked, oldest
+ * first. The log writes to the last one. The lock keeps {@link SegmentPurge} from deleting a
+ * segment that a restart still needs. Any thread.
  */
 final class HeldSegments {
     private record Held(SegmentName name, SegmentFile file) {}

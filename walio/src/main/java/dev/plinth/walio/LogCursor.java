@@ -13,8 +13,9 @@ import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads old entries from the segments of a running log, in several calls. It holds no file and no
- * lock in between, so the log may delete a segment at any time. One thread at a time.
+ * Reads old raft entries from the files of a write-ahead log that is in use, for a follower that is
+ * far behind. Between two calls, the cursor holds no file and no lock, so the log may delete a
+ * segment at any time. One thread at a time.
  *
  * <p>The segments also contain entries that a later leader has overwritten. So the caller must say
  * which term each entry has.
@@ -37,10 +38,12 @@ public final class LogCursor {
     }
 
     /**
-     * Reads the next entries, until they have {@code bytesMin} or reach {@code lastIndex}, which
-     * must be durable.
+     * Reads the next entries, until their size is at least {@code bytesMin} or they reach {@code
+     * lastIndex}.
      *
-     * @throws IOException if they are gone or damaged
+     * @param lastIndex the last entry to read, which must be durable
+     * @param termOf gives the term of the entry at an index. Records with another term are skipped
+     * @throws IOException if the entries are gone or damaged
      */
     public List<LogEntry> read(long lastIndex, long bytesMin, LongUnaryOperator termOf)
             throws IOException {

@@ -11,7 +11,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Lists and checks the file names in a log directory. Stateless, any thread. */
+/**
+ * Lists and checks the names of the segment files in the directory of a write-ahead log. Stateless,
+ * any thread.
+ */
 final class LogDirectory {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
 
@@ -46,7 +49,11 @@ final class LogDirectory {
         }
     }
 
-    /** All segments, sorted by name, as {@link Disk#list} returns them. */
+    /**
+     * All segments, sorted by name.
+     *
+     * @throws WalException if there are none
+     */
     List<SegmentName> segments() throws IOException {
         List<SegmentName> segments = new ArrayList<>();
         for (String name : disk.list(path)) {
@@ -143,6 +150,7 @@ final class LogDirectory {
         }
     }
 
+    /** Closes files after a failure. Further errors are added to {@code reason} as suppressed. */
     static void closeAll(List<? extends DiskFile> files, Throwable reason) {
         for (DiskFile file : files) {
             try {

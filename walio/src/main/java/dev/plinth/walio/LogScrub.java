@@ -9,15 +9,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Re-reads the segments of a running log in small steps and checks the crc of each record, which
- * continues that of the record before. This finds bit rot before a restart or a slow follower needs
- * the data.
+ * Re-reads the segments of a running write-ahead log and checks the crc of each record. This finds
+ * bit rot before a restart or a slow follower needs the data. A <em>pass</em> checks each segment
+ * once, in small steps called <em>turns</em>.
  *
- * <p>Checking a segment also needs the head of the next one, which repeats its last crc. So the
- * scrub never touches the segment being written, and leaves the one before it for the next pass.
- * Segments that the log has released are skipped, because they may be deleted at any time. The
- * scrub drops a segment from the page cache before and after reading it, so that the data really
- * comes from the device.
+ * <p>Checking a segment also needs the first record of the next one, which repeats its last crc. So
+ * the scrub never touches the segment being written, and leaves the one before it for the next
+ * pass. Segments that the log has released are skipped, because they may be deleted at any time.
+ * The scrub drops a segment from the page cache before and after reading it, so that the data
+ * really comes from the device.
  *
  * <p>A turn may read up to 1 MiB more than requested, or one more record if that is larger. One
  * thread at a time.
@@ -32,6 +32,7 @@ public final class LogScrub implements AutoCloseable {
     /** Why the first segment that this pass could not open was skipped; null if there is none. */
     private @Nullable IOException skipped;
 
+    /** The segment being checked; null between two segments. */
     private @Nullable Reading reading;
 
     /** Creates a scrub; the first turn begins a pass. */

@@ -8,8 +8,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Frees the space of deleted segments in small steps. A file system that discards freed blocks
- * stops all writes for a millisecond per megabyte.
+ * Frees the space of deleted log segments in small steps, by truncating them. Freeing a whole file
+ * at once would delay commits: a file system that discards freed blocks stops all writes for a
+ * millisecond per megabyte.
  *
  * <p>The files have no names any more, and only our descriptors keep their blocks. So a crash
  * leaves nothing behind. A file shrinks only while ours is {@linkplain DiskFile#isLastReference the
@@ -19,7 +20,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Any thread.
  */
 final class PurgedSegments {
-    /** One purge of a flooded log brings dozens of files. Beyond this, they are freed at once. */
+    /**
+     * How many files may wait; further ones are freed at once. Under heavy load, one purge deletes
+     * dozens of files.
+     */
     static final int FILES_MAX = 64;
 
     /** The limit while the disk has no room for {@link #FILES_MAX} further segments. */
@@ -28,9 +32,13 @@ final class PurgedSegments {
     static final long STEP_BYTES = 256 << 10;
     static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    /** The steps grow with the backlog, so that it is gone before a server's next purge. */
+    /**
+     * Freeing all waiting files takes about this many steps at most. A larger backlog gets larger
+     * steps, so that it is gone before the server's next purge.
+     */
     static final int STEPS_MAX = 1000;
 
+    /** A deleted file, and its remaining size. */
     private record Item(DiskFile file, long bytes) {}
 
     private final long stepBytesMin;
@@ -44,6 +52,8 @@ final class PurgedSegments {
     }
 
     /**
+     * Sets how many files may wait, and frees those beyond that limit.
+     *
      * @param freeSegments how many segments still fit on the disk. If they are few, the space
      *     matters more than a pause, and files are freed at once
      */
@@ -97,7 +107,7 @@ final class PurgedSegments {
         return items.isEmpty();
     }
 
-    /** Frees a piece of a file. Returns false if there is none. */
+    /** Frees a piece of the oldest file. Returns false if no file is waiting. */
     boolean shrink() {
         Item item;
         long rest;

@@ -7,16 +7,16 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 
 /**
- * Reads and writes the few protobuf fields that the log itself needs; everything else is opaque to
- * it. A missing number means 0: etcd 3.7 omits zeros, 3.5 writes them. The comments list the field
- * numbers of each message.
+ * Decodes the protobuf messages in the write-ahead log's records, and encodes snapshot marks. It
+ * knows only the few fields that the log itself needs. An absent numeric field means 0: etcd 3.7
+ * omits zeros, 3.5 writes them. The comments list the field numbers of each message.
  */
 final class RecordCodec {
     private RecordCodec() {}
 
     /**
-     * raftpb.Entry: Type 1, Term 2, Index 3, Data 4. Up to the snapshot, the result has no bytes,
-     * because nobody needs them.
+     * raftpb.Entry: Type 1, Term 2, Index 3, Data 4. An entry at or below {@code snapshotIndex} is
+     * returned without its bytes, because nobody needs them.
      */
     static LogEntry entry(MemorySegment data, long snapshotIndex) throws MalformedMessageException {
         long type = 0;

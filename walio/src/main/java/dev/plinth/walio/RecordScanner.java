@@ -17,14 +17,14 @@ import java.util.Locale;
 import java.util.function.Supplier;
 
 /**
- * Reads the records of consecutive segments one by one and checks their framing, protobuf encoding
- * and crc chain. A record is a word with its length, an encoded walpb.Record, and padding to a
- * multiple of 8 bytes. Its crc continues that of the record before. The files are not trusted: a
- * length field never makes the scanner read or allocate more than the file's size.
+ * Reads the records of consecutive write-ahead log segments one by one and checks their framing,
+ * protobuf encoding and crc chain. A record is a word with its length, an encoded walpb.Record, and
+ * padding to a multiple of 8 bytes. Its crc continues that of the record before. The files are not
+ * trusted: a length field never makes the scanner read or allocate more than the file's size.
  *
  * <p>It follows etcd's rules. A zero length word ends a file. A record that does not fit in its
- * file is an unexpected end. So is a record in the last file that fails its check and contains a
- * sector of zeros: that is a torn write.
+ * file is an unexpected end. The same holds for a record in the last file that fails its check and
+ * contains a sector of zeros: it is a torn write, which a crash has interrupted.
  *
  * <p>One thread. Records are views that stay valid until the next call of {@link #next}; nothing is
  * allocated per record.
@@ -212,6 +212,9 @@ public final class RecordScanner implements AutoCloseable {
                 + Integer.toHexString(computed);
     }
 
+    /**
+     * Returns UNEXPECTED_END if the bad record looks like a torn write, and otherwise {@code kind}.
+     */
     private WalException.Kind unlessTorn(WalException.Kind kind, long bodyBytes) {
         return isLastFile() && holdsSectorOfZeros(nextOffset + Frame.WORD_BYTES, bodyBytes)
                 ? WalException.Kind.UNEXPECTED_END

@@ -13,9 +13,9 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens an existing log for appending. It locks the segments, makes sure that the data it reads is
- * durable, replays it, and rejects damage that would make etcd lose data. No file changes until all
- * checks have passed.
+ * Opens an existing write-ahead log for appending. It locks the segments, makes sure that the data
+ * it reads is durable, replays it, and rejects damage that would make etcd lose data. No file
+ * changes until all checks have passed.
  */
 final class Recovery {
     private final Disk disk;
@@ -24,10 +24,12 @@ final class Recovery {
     private final List<DiskFile> files = new ArrayList<>();
     private final Replay replay;
 
-    /** Null unless the process before has vouched for the log's end. */
+    /** How the previous process says it has left the log. Null unless this is a {@link #resume}. */
     private @Nullable ClosedLog closed;
 
+    /** Whether the log ends with a record that a crash has left incomplete. */
     private boolean isTorn;
+
     private int crc;
     private long end;
 
@@ -59,7 +61,10 @@ final class Recovery {
         }
     }
 
-    /** See {@link WriteAheadLog#resume}. Returns null if the log is not as described. */
+    /**
+     * Opens a log that another process has just closed cleanly. It reads only the part that replay
+     * needs, and syncs nothing. Returns null if the log is damaged or differs from {@code closed}.
+     */
     static @Nullable Recovery resume(
             Disk disk, LogDirectory directory, ClosedLog closed, long requiredIndex)
             throws IOException {
@@ -73,7 +78,7 @@ final class Recovery {
                 return recovery;
             }
         } catch (WalException _) {
-            // A whole recovery finds the same, or a way around it.
+            // The caller falls back to a full recovery, which reports the problem or copes with it.
         } catch (IOException | RuntimeException e) {
             LogDirectory.closeAll(locked, e);
             throw e;
@@ -84,6 +89,7 @@ final class Recovery {
         return null;
     }
 
+    /** Locks and replays the log. Returns whether it ends as described. */
     private boolean replaysAs(ClosedLog described) throws IOException {
         if (!names.getLast().fileName().equals(described.segment())) {
             return false;
@@ -97,7 +103,7 @@ final class Recovery {
                 && Long.compareUnsigned(described.markIndex(), commit) <= 0;
     }
 
-    /** See {@link SnapshotMarks#makeDurable}. */
+    /** Makes sure that the device has the log from a snapshot mark on, without replaying it. */
     static void makeDurable(Disk disk, LogDirectory directory, SnapshotMark from)
             throws IOException {
         Recovery recovery = new Recovery(disk, directory, from);
@@ -166,6 +172,9 @@ final class Recovery {
         }
     }
 
+    /**
+     * Throws if records follow the apparent end, or if committed or applied entries are missing.
+     */
     private void check(long requiredIndex) throws IOException {
         replay.requireMetadata(directory.path());
         TailRepair tail = new TailRepair(disk, last(), end);

@@ -17,9 +17,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The content of a log from a snapshot to its end, built by applying the records in order. Entries
- * at or below the snapshot are skipped. An entry whose index already exists replaces it and
- * everything after it, because a new leader has overwritten them.
+ * The metadata, hard state and entries that a write-ahead log contains from a snapshot to its end.
+ * A member restarts raft from them. They are collected by applying the records in order. Entries at
+ * or below the snapshot are skipped. An entry whose index already exists replaces it and everything
+ * after it, because a new leader has overwritten them.
  *
  * <p>One thread fills it; after that it is read-only.
  */

@@ -20,34 +20,37 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Prepares the next segment in advance: a durable file full of zeros. A commit then only overwrites
- * blocks and changes no metadata.
+ * Prepares the next segment of the write-ahead log in advance: a durable file full of zeros. A
+ * commit then only overwrites blocks and changes no metadata.
  *
  * <p>Reserving space with fallocate is not enough: each block must be marked as written on first
  * use, so nearly every sync would commit the file system's journal. The zeros are written in small
  * pieces, each just after a commit ({@link FillPace}). If the log needs the segment before it is
- * finished, the rest is only reserved. Each segment is a new file. A purged one would need the same
- * zeros, because only these let a reader tell a torn write from damage, and somebody else may still
- * have it. The filler also frees the purged files ({@link PurgedSegments}).
+ * finished, the rest is only reserved.
  *
- * <p>One thread at a time prepares the segments: the log's filler thread if it has one, and
- * otherwise the callers of {@link #step} and {@link #take}. Any thread may call the other methods.
+ * <p>Each segment is a new file. Reusing a purged file would save nothing: it would need zeros too,
+ * because only zeros let a reader tell a torn write from damage. Also, another program may still
+ * have it open or linked. The filler also frees the purged files ({@link PurgedSegments}).
+ *
+ * <p>This background work is called the <em>filler</em>. One thread at a time does it: the log's
+ * filler thread if it has one, and otherwise the callers of {@link #step} and {@link #take}. Any
+ * thread may call the other methods.
  */
 final class SegmentAllocator implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
 
     private static final long FULL_DISK_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** An elastic log may be this many times larger than its pace asks for. */
+    /** The segments of an elastic log may be this many times larger than its write rate needs. */
     private static final int SLACK = 4;
 
-    /** A segment takes at most this part of the log's limit. */
+    /** A segment takes at most the log's size limit divided by this number. */
     static final int LIMIT_PARTS = 8;
 
     /** The next segment, locked and still under its temporary name. */
     record Prepared(Path path, SegmentFile file, long bytes) {}
 
-    /** A small job for the filler thread. */
+    /** A small task for the filler, such as writing one piece of zeros or running a purge. */
     interface Chore {
         void run() throws IOException;
     }
@@ -79,9 +82,14 @@ final class SegmentAllocator implements AutoCloseable {
 
     private boolean isOutOfSpace;
     private boolean isClosed;
+
+    /** How many segments have been finished. It selects the next temporary name. */
     private int published;
 
-    /** Lower while the log shrinks. Guarded by {@link #working}. */
+    /**
+     * The largest size for the next segment. It is only limited during {@link #takeSmaller}.
+     * Guarded by {@link #working}.
+     */
     private long nextBytesMax = Long.MAX_VALUE;
 
     private long shrunkNanos;
@@ -95,7 +103,7 @@ final class SegmentAllocator implements AutoCloseable {
     /** Wakes the caller of {@link #step}; null if there is none. */
     private volatile @Nullable Runnable driver;
 
-    /** See {@link WriteAheadLog#limitTo}. */
+    /** Gives the size limit for all files of an elastic log, in bytes. */
     private volatile LongSupplier limit = () -> Long.MAX_VALUE;
 
     private volatile LongConsumer onBegin = _ -> {};
@@ -129,7 +137,10 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** See {@link WriteAheadLog#filler}. */
+    /**
+     * Declares that an outside caller runs {@link #step}. {@code wakeUp} tells it that there is
+     * work.
+     */
     void driveWith(Runnable wakeUp) {
         if (options.backgroundFiller()) {
             throw new IllegalStateException("the log has a filler thread");
@@ -154,7 +165,8 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     /**
-     * Small segments come and go many times a second, and a process may have a thousand such logs.
+     * The level for messages about new and purged segments. It is low for elastic logs: their small
+     * segments come and go many times a second, and a process may have a thousand such logs.
      */
     System.Logger.Level routineLevel() {
         return options.isElastic() ? System.Logger.Level.DEBUG : System.Logger.Level.INFO;
@@ -168,7 +180,10 @@ final class SegmentAllocator implements AutoCloseable {
         return sizes;
     }
 
-    /** See {@link WriteAheadLog#observeFiller}. */
+    /**
+     * Sets the listeners that get the time at which each piece of the filler's work begins and
+     * ends.
+     */
     void observe(LongConsumer begin, LongConsumer end) {
         onEnd = end;
         onBegin = begin;
@@ -200,7 +215,9 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Returns null when the log is closed. */
+    /**
+     * Waits until the filler thread has work, and returns it. Returns null when the log is closed.
+     */
     private @Nullable Chore awaitWork() {
         lock.lock();
         try {
@@ -230,7 +247,10 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Chores come first, unless the log is waiting for the next segment. Needs the lock. */
+    /**
+     * Returns the filler's next piece of work, or null if none is due. Queued tasks come first,
+     * unless the log is waiting for the next segment. Needs the lock.
+     */
     private @Nullable Chore dueWork() {
         boolean isNextWanted = ready == null && !isOutOfSpace;
         if (isNextWanted && isAwaited) {
@@ -286,7 +306,7 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** See {@link SegmentFiller#idleNanosMax}. */
+    /** How long the caller of {@link #step} may sleep after a step without work. */
     long idleNanosMax() {
         lock.lock();
         try {
@@ -320,6 +340,11 @@ final class SegmentAllocator implements AutoCloseable {
         shrunkNanos = clock.monotonicNanos();
     }
 
+    /**
+     * Zeroes one more piece of the next segment, and makes the segment ready once it is complete.
+     *
+     * @param hurried whether to finish the segment now, and leave the rest of it only reserved
+     */
     private void prepare(boolean hurried, int pieceBytes) throws IOException {
         try {
             if (draft == null) {
@@ -446,7 +471,10 @@ final class SegmentAllocator implements AutoCloseable {
         return take(false);
     }
 
-    /** Returns a segment of the size that the last review has found. Only for an elastic log. */
+    /**
+     * Returns a segment that is no larger than the last {@link #review} has found necessary. Only
+     * for an elastic log.
+     */
     Prepared takeSmaller() throws IOException {
         working.lock();
         try {
@@ -484,7 +512,9 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Measures the log's pace since the last call. */
+    /**
+     * Measures the log's write rate since the last call, to find the segment size that suits it.
+     */
     void review() {
         sizes.review(pace.position(), clock.monotonicNanos());
     }
@@ -545,7 +575,7 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Leaves work to the filler thread, if there is one. */
+    /** Queues a task for the filler. If there is no filler, runs the task at once. */
     void add(Chore chore) throws IOException {
         if (!hasFiller()) {
             chore.run();

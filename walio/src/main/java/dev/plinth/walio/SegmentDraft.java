@@ -10,9 +10,15 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 
-/** A new file that becomes a segment. Zeros fill it from the start. For one thread at a time. */
+/**
+ * The next log segment while {@link SegmentAllocator} prepares it: a new file that is filled with
+ * zeros from its start, piece by piece. One thread at a time.
+ */
 final class SegmentDraft {
-    /** A device that zeroes a range itself only changes its tables. */
+    /**
+     * The size of a piece that the device zeroes itself. It can be large, because the device only
+     * changes its tables.
+     */
     private static final int DEVICE_PIECE_BYTES = 4 << 20;
 
     /** The kernel maps its shared huge page of zeros here, which costs the process no memory. */
@@ -59,7 +65,8 @@ final class SegmentDraft {
     /**
      * Zeroes the next piece.
      *
-     * @param didDeviceZero the last result for this log. Each new file tries the device again
+     * @param didDeviceZero what the previous call for this log returned. If false, the device is
+     *     not asked again before the next file
      * @return whether the device has made the zeros itself
      */
     boolean zeroPiece(int pieceBytes, boolean didDeviceZero) throws IOException {

@@ -11,7 +11,8 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 
 /**
- * A locked segment file that takes writes. One thread at a time.
+ * A locked segment of the write-ahead log, which writes and syncs blocks with the system calls of
+ * its {@link WritePath}. One thread at a time.
  *
  * <p>The lock belongs to the descriptor that took it, and we hold it without a gap until {@link
  * #close}. A segment that was first opened for reading therefore keeps that descriptor open for its
@@ -22,6 +23,8 @@ final class SegmentFile implements AutoCloseable {
     private final DiskFile writer;
     private final boolean sync;
     private WritePath path;
+
+    /** Whether a write with RWF_DSYNC has succeeded. After that, no error means "not supported". */
     private boolean isDsyncProven;
 
     private SegmentFile(DiskFile lockHolder, DiskFile writer, WritePath path, boolean sync) {
@@ -67,6 +70,11 @@ final class SegmentFile implements AutoCloseable {
         return new SegmentFile(locked, writer, path, sync);
     }
 
+    /**
+     * Locks a file without waiting.
+     *
+     * @throws WalException with kind LOCKED if it is locked already
+     */
     static void requireLock(DiskFile file) throws IOException {
         if (!file.tryLock(LockKind.OFD_EXCLUSIVE)) {
             throw WalException.in(

@@ -3,9 +3,10 @@ package dev.plinth.walio;
 import java.io.IOException;
 
 /**
- * The work of a log's filler thread, for a caller that runs it on threads of its own: it prepares
- * the next segment and frees old ones. The log never waits for a turn. If it needs a segment that
- * is not ready, it finishes that itself. Any thread.
+ * Lets a caller run the background work of a write-ahead log on its own threads, so that many logs
+ * can share a few threads. That work prepares the next segment and frees the space of old ones. The
+ * log never waits for the caller's next {@link #doWork}: if it needs a segment that is not ready,
+ * it finishes that segment itself. Any thread.
  */
 public final class SegmentFiller {
     private final SegmentAllocator allocator;

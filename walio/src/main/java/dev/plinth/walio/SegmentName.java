@@ -6,7 +6,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A segment's file name: {@code <sequence %016x>-<first index %016x>.wal}.
+ * The file name of a segment of the write-ahead log: {@code <sequence %016x>-<first index
+ * %016x>.wal}.
  *
  * @param sequence number of the segment, increasing by one; unsigned
  * @param firstIndex index of the first entry that the segment can contain, one above the last one

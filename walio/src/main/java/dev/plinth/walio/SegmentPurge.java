@@ -14,9 +14,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Unlocks the segments that replay no longer needs, and deletes them. A purge deletes the oldest
- * first, and stops at the first locked one. Locks of this process count too, so it never deletes a
- * segment that replay needs. Any thread.
+ * Unlocks the log segments that a restart no longer needs to replay, and deletes them. A purge
+ * deletes the oldest first, and stops at the first locked one. Locks of this process count too, so
+ * it never deletes a segment that replay needs.
+ *
+ * <p>The server asks for a purge periodically. A log with a size limit ({@link
+ * WriteAheadLog#limitTo}) also purges by itself, whenever it has released an eighth of that limit.
+ * Any thread.
  */
 final class SegmentPurge {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
@@ -47,7 +51,10 @@ final class SegmentPurge {
         this.held = held;
     }
 
-    /** See {@link WriteAheadLog#releaseTo} and {@link WriteAheadLog#limitTo}. */
+    /**
+     * Unlocks the segments that replay from {@code index} does not need. Queues a purge if the size
+     * limit calls for one.
+     */
     void releaseTo(long index) throws IOException {
         List<SegmentFile> released = held.releaseTo(index);
         HeldSegments.unlock(released);
@@ -60,8 +67,8 @@ final class SegmentPurge {
     }
 
     /**
-     * Ends the purges that the limit causes. Closing the log runs the filler's remaining chores,
-     * and must succeed on a disk that refuses changes.
+     * Ends the purges that the limit causes. Closing the log runs the filler's remaining tasks, and
+     * must succeed on a disk that refuses changes.
      */
     void stop() {
         isStopped = true;
@@ -86,7 +93,11 @@ final class SegmentPurge {
         }
     }
 
-    /** See {@link WriteAheadLog#purge}. */
+    /**
+     * Deletes the oldest unlocked segments until {@code segmentsMax} are left, and returns them. An
+     * elastic log with a low write rate also deletes what exceeds twice that many segments of the
+     * size it needs.
+     */
     List<Path> run(int segmentsMax) throws IOException {
         long wanted = allocator.sizes().reviewed();
         long bytesMax =
@@ -95,8 +106,8 @@ final class SegmentPurge {
     }
 
     /**
-     * Deletes until {@code segmentsMax} are left; 0 keeps all. Returns the deleted files. Two
-     * purges at once would try to delete the same file.
+     * Deletes until {@code segmentsMax} are left; 0 keeps all. Returns the deleted files. It is
+     * synchronized because two purges at once would try to delete the same file.
      *
      * @param bytesMax further unlocked segments are deleted while all together are larger
      */
@@ -122,6 +133,10 @@ final class SegmentPurge {
         return removed;
     }
 
+    /**
+     * How many of the oldest segments must go so that the rest fits into {@code bytesMax}. The
+     * newest always stays.
+     */
     private int excessOf(List<SegmentName> names, long bytesMax) throws IOException {
         long bytes = 0;
         for (int i = names.size() - 1; i >= 0 && bytesMax < Long.MAX_VALUE; i--) {

@@ -8,9 +8,10 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Moves the log from one segment to the next: ends the old one, writes the head of the new one, and
- * gives it its name. A segment gets its final name only after its head is durable. From then on,
- * the one before never changes, because others may link or copy it.
+ * Moves the write-ahead log from one segment to the next: ends the old one, writes the head of the
+ * new one, and gives it its name. The <em>head</em> is the first records: the running crc, the
+ * metadata and the hard state. A segment gets its final name only after its head is durable. From
+ * then on, the previous segment never changes, because others may link or copy it.
  *
  * <p>After an exception, the state of the disk is unknown. Only the log writer uses this.
  */
@@ -31,7 +32,7 @@ final class SegmentRotation {
 
     private SegmentName tailName;
 
-    /** Where the first segment is until the log has its first records. */
+    /** The temporary path of a new log's first segment; null once that has its final name. */
     private @Nullable Path unnamed;
 
     private byte[] lastState = new byte[64];
@@ -69,7 +70,7 @@ final class SegmentRotation {
     /**
      * Adds the first records of a segment. With them, reading can begin at any segment.
      *
-     * @param mark follows them, unless it is null
+     * @param mark a snapshot mark to write after them, or null
      */
     void putHead(@Nullable SnapshotMark mark) {
         tail.putCrcRecord();
@@ -125,7 +126,7 @@ final class SegmentRotation {
      *
      * @param isEarly whether the log leaves its segment for a smaller one
      * @param firstIndex the index in the new segment's name
-     * @param mark see {@link #putHead}
+     * @param mark a snapshot mark to repeat in the new segment's head, or null
      */
     void rotate(boolean isEarly, long firstIndex, @Nullable SnapshotMark mark) throws IOException {
         trim();
@@ -153,7 +154,10 @@ final class SegmentRotation {
         }
     }
 
-    /** Durably renames an empty segment before it gets records, see {@link TemporaryFiles}. */
+    /**
+     * Durably renames an empty segment before it gets records. After a crash, etcd would take a
+     * file with the old name for an empty one, see {@link TemporaryFiles}.
+     */
     private Path hideFromEtcd(Path empty) throws IOException {
         Path hidden = TemporaryFiles.forHead(empty);
         disk.rename(empty, hidden);

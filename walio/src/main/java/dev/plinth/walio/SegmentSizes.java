@@ -4,8 +4,12 @@ import dev.plinth.walio.frame.FrameBuffer;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Chooses the sizes of an elastic log's segments, so that each lasts for about half a minute. For
- * another log, all results are its one size. Any thread.
+ * Chooses the segment sizes of an {@linkplain WalOptions#isElastic elastic} write-ahead log from
+ * its write rate, or <em>pace</em>, so that each segment lasts for about half a minute. A log that
+ * is not elastic always gets its one configured size.
+ *
+ * <p>{@link #next} sizes each new segment. A periodic {@link #review} notices when the load has
+ * dropped, which a log that no longer fills its segment would never find out otherwise. Any thread.
  */
 final class SegmentSizes {
     private static final long SEGMENT_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -13,7 +17,10 @@ final class SegmentSizes {
     /** A shorter time says too little about the load. */
     static final long REVIEW_NANOS_MIN = TimeUnit.SECONDS.toNanos(10);
 
-    /** A few large writes must not cost a large segment. */
+    /**
+     * A segment is at most this many times as large as the previous one, so that a few large writes
+     * do not cost a large segment.
+     */
     private static final int GROWTH_MAX = 8;
 
     /** A segment takes at most this part of the disk's free space, which other logs need too. */
@@ -47,14 +54,17 @@ final class SegmentSizes {
         reviewedNanos = nowNanos;
     }
 
-    /** The log goes on in a file that it has found. */
+    /** Notes that the log was opened in an existing segment of this size, at this offset. */
     synchronized void found(long fileBytes, long position) {
         current = Math.clamp(fileBytes - fileBytes % FrameBuffer.BLOCK, smallest, largest);
         begunPosition = position;
         countedPosition = position;
     }
 
-    /** The log has left its segment at an offset, for a new one of this size. */
+    /**
+     * Notes that the log has left its segment at {@code leftPosition}, for a new one of {@code
+     * bytes}.
+     */
     synchronized void begun(long bytes, long leftPosition, long nowNanos) {
         unreviewedBytes += leftPosition - countedPosition;
         countedPosition = 0;
@@ -71,8 +81,8 @@ final class SegmentSizes {
     }
 
     /**
-     * The size for the next segment, by the pace in the last two. The current one alone may have
-     * just begun with one large write.
+     * The size for the next segment, from the write rate in the current segment and the previous
+     * one. The current one alone may have just begun with one large write.
      */
     synchronized long next(long position, long freeBytes, long nowNanos) {
         long bytesMax = Math.min(GROWTH_MAX * current, freeBytes / FREE_PARTS);
@@ -96,6 +106,10 @@ final class SegmentSizes {
         return reviewed;
     }
 
+    /**
+     * The segment size for a log that has written {@code bytes} in {@code nanos}. It is found by
+     * doubling the smallest size, and does not grow beyond {@code bytesMax}.
+     */
     private long forPace(long bytes, long nanos, long bytesMax) {
         double wanted = (double) bytes * SEGMENT_NANOS / Math.max(1, nanos);
         long size = smallest;

@@ -9,7 +9,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Reads all snapshot marks of a log, without locking it. */
+/**
+ * Finds the snapshot marks in a write-ahead log, without locking it. A starting member chooses one
+ * of them as the point from which it replays the log.
+ */
 public final class SnapshotMarks {
     private SnapshotMarks() {}
 
@@ -24,8 +27,8 @@ public final class SnapshotMarks {
      * <p>The order in the log does not matter. Some logs have an old mark after a newer one, and
      * the entries between the two are missing; then only the highest mark is usable.
      *
-     * @throws WalException also with kind SNAPSHOT_TERM, for a mark whose term is above the last
-     *     hard state's. etcd does not check this
+     * @throws WalException for damage, and with kind SNAPSHOT_TERM for a mark whose term is above
+     *     the last hard state's. etcd does not check this
      */
     public static List<SnapshotMark> valid(Disk disk, Path directory) throws IOException {
         LogDirectory names = new LogDirectory(disk, directory);
@@ -51,6 +54,11 @@ public final class SnapshotMarks {
         Recovery.makeDurable(disk, new LogDirectory(disk, directory), mark);
     }
 
+    /**
+     * Collects the committed marks. If reading stops at a damaged or cut-off record, the marks in
+     * the later segments are returned instead. If those have none, damage is thrown, and a cut-off
+     * record counts as the end.
+     */
     private static List<SnapshotMark> behindDamage(List<DiskFile> files) throws IOException {
         List<SnapshotMark> before = List.of();
         WalException damage = null;
@@ -61,7 +69,8 @@ public final class SnapshotMarks {
                 next = scanner.fileIndex() + 1;
             } catch (WalException e) {
                 damage = e;
-                // If a file does not continue the one before, that one lacks something.
+                // If a file's first crc does not continue the previous file, the damage is in the
+                // previous file, and this one is usable.
                 boolean isOfFileBefore =
                         e.kind() == WalException.Kind.CRC_MISMATCH
                                 && scanner.offset() == 0

@@ -19,16 +19,18 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Prepares the space after the last good record for new writes. It copies the remains of an
- * unfinished batch to a backup file, overwrites them with zeros, and restores the file's full size.
+ * Repairs the end of the write-ahead log after a crash, so that new records can follow the last
+ * good one. It copies the remains of an unfinished batch to a backup file, overwrites them with
+ * zeros, and restores the file's full size.
  *
  * <p>A disk writes a sector completely or not at all. So an unfinished batch can leave zeros in
  * place of a length word only if the whole rest of that sector is zero. If other bytes follow, and
  * records after them, the log was damaged in the middle. We refuse such a log; etcd silently drops
  * the records.
  *
- * <p>A torn record has only its own data behind its length word. If the range that it claims
- * contains other records, the length word was damaged, and we refuse the log too.
+ * <p>A torn record, which a crash has left incomplete, has only its own data behind its length
+ * word. If the range that it claims contains other records, the length word was damaged, and we
+ * refuse the log too.
  *
  * <p>One thread; the caller holds the file's lock.
  */
@@ -150,8 +152,9 @@ final class TailRepair {
     }
 
     /**
-     * Finds a record whose crc continues that of the record at the end. Records inside a value that
-     * a client has stored do not. Returns its offset, or -1 if there is none.
+     * Finds a record before offset {@code to} whose crc continues that of the seemingly torn
+     * record. The crc tells a real successor from log records that a client has stored inside a
+     * value. Returns its offset, or -1 if there is none.
      */
     private long findSuccessor(Arena arena, long to) throws IOException {
         MemorySegment rest = arena.allocate(to - end);
@@ -184,6 +187,10 @@ final class TailRepair {
 
     private record Candidate(int crc, long dataOffset, int dataLength, long next) {}
 
+    /**
+     * Parses the bytes at an offset as a record, without checking its crc. Returns null if they are
+     * none.
+     */
     private static @Nullable Candidate candidate(
             MemorySegment bytes, long at, long length, ProtoFields fields) {
         if (at + Frame.WORD_BYTES > length) {

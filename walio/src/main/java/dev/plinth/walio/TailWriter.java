@@ -10,10 +10,10 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
 /**
- * The end of the log. It buffers records until the next commit; the buffer mirrors the file's
- * blocks, starting with the last partly filled one. A commit rewrites that block. This is safe
- * because its durable bytes do not change, see {@link WriteAheadLog}. Only the log writer uses
- * this.
+ * Writes new records to the end of the write-ahead log. It buffers records until the next commit;
+ * the buffer mirrors the file's blocks, starting with the last partly filled one. A commit rewrites
+ * that block. This is safe because its durable bytes do not change, see {@link WriteAheadLog}. Only
+ * the log writer uses this.
  */
 final class TailWriter {
     private final Clock clock;

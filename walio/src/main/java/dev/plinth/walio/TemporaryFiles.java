@@ -8,7 +8,8 @@ import java.nio.file.Path;
 import java.util.regex.Pattern;
 
 /**
- * The temporary files in a log's directory. After a crash, etcd or an older release may find them.
+ * Names and removes the temporary files in the directory of a write-ahead log. After a crash, etcd
+ * or an older release may find them.
  *
  * <p>etcd takes {@code 0.tmp} and {@code 1.tmp} as its next segments without emptying them. Our
  * next segment has one of these names too, so that etcd puts its space to use. In a directory that

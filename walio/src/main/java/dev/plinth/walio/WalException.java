@@ -5,8 +5,8 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An unusable log: what is wrong, in which file and at which offset. The message starts with etcd's
- * text for the same problem, so that operators recognise it.
+ * Reports an unusable write-ahead log: what is wrong, in which file and at which offset. The
+ * message starts with etcd's text for the same problem, so that operators recognise it.
  */
 public final class WalException extends IOException {
     private static final long serialVersionUID = 1L;

@@ -4,7 +4,7 @@ import dev.plinth.walio.frame.FrameBuffer;
 import java.util.Optional;
 
 /**
- * How a log writes. The defaults are those of the server.
+ * The settings of a {@link WriteAheadLog}. The defaults are those of the server.
  *
  * @param segmentBytes size of a new segment. The first commit after a segment reaches this size
  *     goes to a new one. A multiple of 4096
@@ -173,7 +173,10 @@ public record WalOptions(
                 segmentBytes, bufferBytes, writePath, false, zeroAhead, sync, observer, bytes);
     }
 
-    /** Whether the sizes follow the load. */
+    /**
+     * Whether the log is elastic: the sizes of its segments and its buffer follow its write rate.
+     * Keyspaces use such logs, so that an idle one takes little space.
+     */
     public boolean isElastic() {
         return quietSegmentBytes != 0;
     }

@@ -17,7 +17,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The write-ahead log, in etcd's format. It makes a member's promises durable.
+ * The write-ahead log, in etcd's format. It stores raft's entries and hard state, in a series of
+ * files called segments.
  *
  * <p>One thread, the log writer, appends the records of a batch and then commits them. A commit is
  * a single write that returns once the data is on stable storage. Meanwhile, other threads queue
@@ -71,7 +72,10 @@ public final class WriteAheadLog implements AutoCloseable {
     private final SegmentPurge purge;
     private final AtomicReference<@Nullable Throwable> fence = new AtomicReference<>();
 
-    /** Index of the last entry or snapshot mark. The next segment's name contains it plus one. */
+    /**
+     * Index of the last entry or snapshot mark that was appended. The next segment's name contains
+     * it plus one.
+     */
     private long lastSavedIndex;
 
     private volatile SnapshotMark newestMark = SnapshotMark.START;
@@ -141,7 +145,7 @@ public final class WriteAheadLog implements AutoCloseable {
     /**
      * Like {@link #create}, but the log only exists once the first records are committed. A crash
      * or {@link #close} before that leaves none. This is for a log that is useless without its
-     * first records, such as the founders of a cluster.
+     * first records, such as the entries that add a new cluster's first members.
      */
     public static WriteAheadLog createAtFirstCommit(
             Disk disk, Clock clock, Path directory, byte[] metadata, WalOptions options)
@@ -217,9 +221,10 @@ public final class WriteAheadLog implements AutoCloseable {
      * Opens a log that another process has just closed. This skips what only a crash or a failed
      * sync makes necessary, and does not notice damage before the entries that it needs.
      *
-     * @param requiredIndex as for {@link #open}
-     * @return empty if the log is not as described, or damaged. It is then unchanged, and {@link
-     *     #open} decides
+     * @param requiredIndex the last entry that the database has applied, which the log must
+     *     contain; 0 for no requirement
+     * @return empty if the log is not as described, or damaged. It is then unchanged, and the
+     *     caller falls back to {@link #open}
      */
     public static Optional<WriteAheadLog> resume(
             Disk disk,
@@ -287,6 +292,7 @@ public final class WriteAheadLog implements AutoCloseable {
         }
     }
 
+    /** Prepares a recovered log for appending after its last record. */
     private void goOn(Recovery recovery, Replay found) throws IOException {
         tail.goOn(recovery.last(), recovery.end(), recovery.crc());
         lastSavedIndex = found.lastSavedIndex();
@@ -450,8 +456,8 @@ public final class WriteAheadLog implements AutoCloseable {
      * Starts a new segment.
      *
      * @param isEarly whether the log leaves its segment for a smaller one
-     * @param mark no entry follows it. The head repeats it, and the name has its index, so that a
-     *     start from there needs no older segment
+     * @param mark null, or a snapshot mark that no entry follows. The new segment then repeats the
+     *     mark, and has its index in its name, so that a start from there needs no older segment
      */
     private void cut(boolean isEarly, @Nullable SnapshotMark mark) throws IOException {
         Check.that(!hasUncommitted(), "a segment ends with records that are not written");
@@ -549,6 +555,7 @@ public final class WriteAheadLog implements AutoCloseable {
         }
     }
 
+    /** Makes all later writes fail. Returns the exception for the caller to throw. */
     private WalFencedException fence(Throwable failed) {
         fence.compareAndSet(null, failed);
         return new WalFencedException(failed);
@@ -618,8 +625,8 @@ public final class WriteAheadLog implements AutoCloseable {
     /**
      * Limits the files of an elastic log. A new segment takes at most an eighth of the limit. While
      * the files take more than half of it, released segments are deleted without waiting for a
-     * {@link #purge}. So the log stays within the limit if the caller releases what it has written
-     * after each quarter of it. Any thread.
+     * {@link #purge}. So the log stays within the limit if the caller calls {@link #releaseTo} each
+     * time it has written a quarter of the limit. Any thread.
      *
      * @param bytes gives the limit, which may change. Any thread may ask it
      * @throws IllegalStateException if the log is not elastic
@@ -637,8 +644,9 @@ public final class WriteAheadLog implements AutoCloseable {
      * in steps. Whoever has linked or opened such a file keeps it unchanged. Any thread except the
      * log writer, because it may wait for the disk.
      *
-     * <p>An elastic log also deletes what exceeds twice as many segments of the size that its last
-     * {@link #review} has found.
+     * <p>An elastic log may keep fewer. If its last {@link #review} has found that smaller segments
+     * are enough, it keeps only as many bytes as {@code 2 * segmentsMax} segments of that size
+     * have.
      *
      * @return the deleted files
      */
@@ -688,8 +696,8 @@ public final class WriteAheadLog implements AutoCloseable {
      * @param markIndex the index of the newest snapshot mark
      * @param markTerm its term
      * @param segment the file name of the last segment
-     * @param replayOffset a record in that segment, before which a replay from the mark needs only
-     *     the metadata; 0 if none is known
+     * @param replayOffset the offset in that segment to which a replay from the mark can skip, once
+     *     it has read the metadata; 0 if none is known
      * @param replayCrc the running crc before that record
      * @param endOffset the end of the last record
      */

@@ -1,6 +1,9 @@
 package dev.plinth.walio;
 
-/** The system calls that make a batch durable. Each writes whole blocks into zero-filled space. */
+/**
+ * The ways in which the write-ahead log can make a batch durable, each a combination of system
+ * calls. Each writes whole blocks into zero-filled space.
+ */
 public enum WritePath {
     /**
      * O_DIRECT with one pwritev2(RWF_DSYNC). On devices that support FUA (forced unit access, a

@@ -36,15 +36,16 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
     /** How long the measurements for a new log may take. */
     static final long CREATE_LIMIT_NANOS = 2_000_000_000;
 
-    /** The same for an existing log, whose clients are waiting for the restart. */
+    /** How long they may take for an existing log, whose clients are waiting for the restart. */
     static final long OPEN_LIMIT_NANOS = 300_000_000;
 
     /** Another path must take less than this fraction of the preferred one's time to replace it. */
     private static final double WORTHWHILE = 0.95;
 
     /**
-     * The same if that gives up direct writes. The probe does not see what the page cache costs for
-     * long batches, and its figures differ by a tenth from start to start.
+     * The fraction that applies instead if the other path gives up direct writes. The probe does
+     * not see what the page cache costs for long batches, and its figures differ by a tenth from
+     * start to start.
      */
     private static final double WORTH_THE_CACHE = 0.8;
 
@@ -52,6 +53,10 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
         figures = List.copyOf(figures);
     }
 
+    /**
+     * Takes the configured path, or measures all paths and chooses one. Falls back to the page
+     * cache where direct writes do not work.
+     */
     static WritePathChoice make(
             Disk disk, Clock clock, Path directory, WalOptions options, long limitNanos)
             throws IOException {
@@ -89,8 +94,9 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
     }
 
     /**
-     * On a busy machine, the median is mostly the wait for a core or for other writers. That only
-     * adds time, so the fastest writes still show the path itself. A path must win with both.
+     * Whether another path is clearly faster than the preferred one, in the minimum and in all
+     * three quartiles. The median alone would not do: on a busy machine, it is mostly the wait for
+     * a core or for other writers, while the fastest writes still show the path itself.
      */
     private static boolean replaces(Timings other, Timings preferred) {
         boolean needsCache = preferred.path().isDirect() && !other.path().isDirect();

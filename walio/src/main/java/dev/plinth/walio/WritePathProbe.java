@@ -14,8 +14,8 @@ import java.util.List;
 /**
  * Measures each {@link WritePath} in the log's own directory. The paths take turns at durably
  * overwriting one block, each in its own temporary file of zeros. This takes about {@code 40 * 4}
- * syncs. On a slow disk, it ends after a sixth of its time limit, once each path has three
- * measurements, or without a result at the limit. One thread.
+ * syncs. On a slow disk, the probe ends early, when a sixth of its time limit has passed and each
+ * path has three measurements. If it reaches the limit itself, it has no result. One thread.
  */
 final class WritePathProbe {
     private static final int BLOCK = 4096;
@@ -60,7 +60,7 @@ final class WritePathProbe {
             nanos = nanos.stream().sorted().toList();
         }
 
-        /** The minimum for 0, the median for 2. */
+        /** The quartile with this number, from 0 to 3: 0 is the minimum, and 2 the median. */
         long quartile(int number) {
             return nanos.get(nanos.size() * number / 4);
         }

@@ -3,8 +3,8 @@ package dev.plinth.walio.check;
 import java.util.Locale;
 
 /**
- * Findings about the block devices below a file system. Each has an id, a fact, its consequence and
- * a remedy.
+ * The rules of the storage check for the block devices below a file system. Each finding that they
+ * add has an id, a fact, its consequence and a remedy.
  */
 record DeviceRules(Findings findings) {
     /**
@@ -38,6 +38,7 @@ record DeviceRules(Findings findings) {
         }
     }
 
+    /** Checks a device and, recursively, all devices below it. */
     private void chain(BlockDevice device) {
         kind(device);
         model(device);

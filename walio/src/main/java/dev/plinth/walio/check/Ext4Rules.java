@@ -1,6 +1,9 @@
 package dev.plinth.walio.check;
 
-/** Findings about ext4: fast commit, the journal and its modes. */
+/**
+ * The rules of the storage check for ext4. They add findings about fast commit, the journal and its
+ * modes.
+ */
 record Ext4Rules(StorageFacts facts, Ext4Facts ext4, Findings findings) {
     void apply() {
         fastCommit();

@@ -11,6 +11,6 @@ public enum FastCommit {
      * Off, according to the superblock, the missing journal, or a sync that left the counters at 0.
      */
     OFF,
-    /** Nothing that we can read tells. */
+    /** None of the sources that this process can read shows whether it is on. */
     UNKNOWN
 }

@@ -2,7 +2,10 @@ package dev.plinth.walio.check;
 
 import java.util.Map;
 
-/** File systems that matter to a log because they behave differently. */
+/**
+ * The types of file system that the storage check tells apart, because they differ in how safe or
+ * fast a sync is.
+ */
 public enum FileSystemKind {
     EXT4,
     XFS,

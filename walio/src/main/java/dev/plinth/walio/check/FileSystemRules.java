@@ -3,8 +3,8 @@ package dev.plinth.walio.check;
 import dev.plinth.walio.frame.FrameBuffer;
 
 /**
- * Findings about the type of file system and its mount options. {@link Ext4Rules} has those
- * specific to ext4.
+ * The rules of the storage check for the type of file system and its mount options. {@link
+ * Ext4Rules} has those specific to ext4.
  */
 record FileSystemRules(StorageFacts facts, Findings findings) {
     private static final String USE_LOCAL = "Put the directory on a local ext4 or xfs file system.";

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 
-/** Collects findings. Keeps only the first one for each check. */
+/** Collects the findings of a storage check. Keeps only the first one for each check. */
 final class Findings {
     private final List<Finding> found = new ArrayList<>();
 

@@ -1,6 +1,6 @@
 package dev.plinth.walio.check;
 
-/** Findings about free space and the rest of the machine. */
+/** The rules of the storage check for free space, swap and the kernel's version. */
 record HostRules(StorageFacts facts, Findings findings) {
     /**
      * Size of a log segment. A member needs space for the current one, the next one, and one

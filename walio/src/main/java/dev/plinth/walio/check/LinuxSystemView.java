@@ -17,8 +17,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The real machine. What this process cannot read is empty. The alignment for direct writes is then
- * -1; it is 0 if the file system does not support them. Any thread.
+ * Gives the storage check access to the real machine. For anything that this process cannot read,
+ * the methods return an empty result, or -1 for the alignment of direct writes. Any thread.
  */
 public final class LinuxSystemView implements SystemView {
     private static final String PROBE_NAME = ".plinth-storage-check";

@@ -69,6 +69,7 @@ public final class StorageInspector {
                 swapUsed());
     }
 
+    /** Applies all rules to the facts, and collects their findings. */
     private static void judge(StorageFacts facts, Findings findings) {
         new FileSystemRules(facts, findings).apply();
         facts.ext4().ifPresent(ext4 -> new Ext4Rules(facts, ext4, findings).apply());

@@ -5,7 +5,8 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * Facts and findings for one path.
+ * The result of {@link StorageInspector#inspect}: the facts about the storage below a path, and the
+ * problems found.
  *
  * @param facts facts about the storage
  * @param findings worst first; findings of the same level in the order of the rules

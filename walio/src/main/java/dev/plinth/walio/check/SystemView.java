@@ -7,8 +7,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What the inspection can read from the machine: text files of the kernel, superblocks, and the
- * state of a file system. Tests replace it with simulated machines that have known problems.
+ * What {@link StorageInspector} can read from the machine: text files of the kernel, superblocks,
+ * and the state of a file system. Tests replace it with simulated machines that have known
+ * problems.
  */
 public interface SystemView {
     /**

@@ -1,7 +1,8 @@
 package dev.plinth.walio.frame;
 
 /**
- * The layout of a frame. A segment is a sequence of frames.
+ * The layout of a frame, which wraps one record of the write-ahead log. A segment is a sequence of
+ * frames.
  *
  * <pre>
  *  offset  size  field
@@ -42,6 +43,7 @@ public final class Frame {
 
     private Frame() {}
 
+    /** Encodes the length word for a record of this size. */
     public static long word(long recordBytes) {
         long pad = padding(recordBytes);
         return pad == 0 ? recordBytes : recordBytes | (0x80L | pad) << 56;
@@ -52,6 +54,7 @@ public final class Frame {
         return (int) (-recordBytes & 7);
     }
 
+    /** Extracts the record's size from a length word. */
     public static long recordBytes(long word) {
         return word & 0x00ff_ffff_ffff_ffffL;
     }

@@ -12,10 +12,11 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Frames waiting to be written, in block-aligned native memory that mirrors the end of a segment.
- * Byte 0 corresponds to a block boundary in the file, and the first bytes may be the already
- * durable part of that block. After {@link #padToBlock}, everything between the last frame and the
- * next block boundary is zero. One thread.
+ * Encodes records of the write-ahead log as {@linkplain Frame frames}, and holds them until they
+ * are written. Its block-aligned native memory mirrors the end of a segment. Byte 0 corresponds to
+ * a block boundary in the file, and the first bytes may be the already durable part of that block.
+ * After {@link #padToBlock}, everything between the last frame and the next block boundary is zero.
+ * One thread.
  *
  * <p>A record's bytes are copied once, then read once for the crc while still in the CPU cache. For
  * one record in 16, the crc has a shorter encoding and the data moves by a byte. Nothing is
@@ -45,7 +46,10 @@ public final class FrameBuffer {
     /** An elastic buffer begins with this size. */
     private static final int SMALL_BYTES = 8 * BLOCK;
 
-    /** Any other buffer begins with this size, so that small batches can slide. */
+    /**
+     * Any other buffer begins with this size, so that byte 0 has room to advance by {@link
+     * #SLIDE_BYTES}.
+     */
     private static final int FIRST_BYTES = 2 * SLIDE_BYTES;
 
     /** Tags of walpb.Record: field number and wire type. */
@@ -73,7 +77,10 @@ public final class FrameBuffer {
     /** Where byte 0 is in the memory; a block boundary. */
     private int first;
 
-    /** The memory from each possible {@link #first} on, once it was needed. */
+    /**
+     * Caches the slice of the memory for each value of {@link #first}, so that a commit allocates
+     * nothing.
+     */
     private final @Nullable MemorySegment[] windows = new MemorySegment[SLIDE_BYTES / BLOCK];
 
     /**
@@ -187,6 +194,10 @@ public final class FrameBuffer {
         return tail + Frame.WORD_BYTES + 2 + 1 + CRC_VARINT_MAX + 1 + Varint.size(length);
     }
 
+    /**
+     * Completes a record whose data has been copied: adds the data to the crc, and writes the
+     * fields around it.
+     */
     private void afterData(int type, int copiedTo, int length) {
         long crc = Integer.toUnsignedLong(chain.update(view, copiedTo, length));
         int crcBytes = Varint.size(crc);

@@ -4,8 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The places in the current segment at which a replay may begin, about one for each MiB. Only for
- * the log's writer.
+ * Remembers places in the current log segment at which a replay may begin, about one for each MiB.
+ * When the log is closed, it reports one of them, so that a process that takes over can skip the
+ * records before it. Only the log writer uses this.
  */
 public final class ReplayPoints {
     private static final long GAP_BYTES = 1 << 20;
@@ -14,7 +15,7 @@ public final class ReplayPoints {
      * A place between two records.
      *
      * @param crc the running crc before the record at the offset
-     * @param lastIndex all entries before it are at most this one, or have been overwritten
+     * @param lastIndex each entry before the offset has at most this index, or has been overwritten
      */
     public record Point(long offset, int crc, long lastIndex) {
         static final Point START = new Point(0, 0, 0);
@@ -24,7 +25,10 @@ public final class ReplayPoints {
     private long nextOffset;
     private long stateOffset;
 
-    /** Call this between two records. */
+    /**
+     * Notes that the log has reached a place between two records. Keeps the place if it is far
+     * enough from the last one.
+     */
     public void passed(long offset, int crc, long lastIndex) {
         if (offset >= nextOffset) {
             points.add(new Point(offset, crc, lastIndex));
@@ -44,7 +48,10 @@ public final class ReplayPoints {
         stateOffset = 0;
     }
 
-    /** The last point that the newest hard state and all entries after a mark follow. */
+    /**
+     * Where a replay from a snapshot mark can begin: the last point that lies before the newest
+     * hard state and before all entries above the mark. The start of the segment if there is none.
+     */
     public Point forMark(long markIndex) {
         for (Point point : points.reversed()) {
             if (point.offset() <= stateOffset

@@ -43,7 +43,10 @@ public final class BlockedOutput {
         long _ = CFunction.named("_exit").call(code, 0, 0, 0);
     }
 
-    /** The same by a signal, after {@link EndBySignal#atExit} has restored its default action. */
+    /**
+     * Ends the process now by sending it a signal. First call {@link EndBySignal#atExit}, which
+     * restores the signal's default action.
+     */
     public static void raise(int signal) {
         long _ = CFunction.named("raise").call(signal, 0, 0, 0);
     }

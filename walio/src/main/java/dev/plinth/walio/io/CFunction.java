@@ -30,7 +30,10 @@ import java.util.Optional;
  * @param address where the function's code starts
  */
 record CFunction(MemorySegment address) {
-    /** Comes first, so that no function is ever called on another processor. */
+    /**
+     * Whether the processor is arm64. This field comes first, so that the class fails to load on an
+     * unsupported processor before any function is called.
+     */
     static final boolean AARCH64 = isArm(System.getProperty("os.arch"));
 
     private static final SymbolLookup LIBC = Linker.nativeLinker().defaultLookup();
@@ -93,7 +96,7 @@ record CFunction(MemorySegment address) {
         return callWith(MemorySegment.NULL, a, b, c, d, 0, 0, 0);
     }
 
-    /** The short form of the method below. */
+    /** Calls a function with up to four arguments, some of which point into {@code memory}. */
     long callWith(MemorySegment memory, long a, long b, long c, long d) {
         return callWith(memory, a, b, c, d, 0, 0, 0);
     }

@@ -47,7 +47,10 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
     /** POSIX_SPAWN_SETSIGDEF and POSIX_SPAWN_SETSIGMASK. */
     private static final short SETS_SIGNALS = 0x04 | 0x08;
 
-    /** A set of signals. As in Go, a program inherits that these two are ignored. */
+    /**
+     * The signals that get their default action back in the program. As in Go, SIGHUP and SIGINT
+     * stay ignored if this process ignores them.
+     */
     private static final long ALL_BUT_HUP_AND_INT = ~0b11L;
 
     /** More than the C library's largest structure for {@code posix_spawn} or a set of signals. */
@@ -104,7 +107,10 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
     /** The descriptors that become a program's standard output and error. */
     private record Redirection(int output, int errors) {}
 
-    /** Returns the process id. */
+    /**
+     * Starts a program and returns its process id. If {@code to} is null, it shares this process's
+     * output.
+     */
     private static int run(
             Path file, List<byte[]> words, List<byte[]> environment, @Nullable Redirection to)
             throws IOException {
@@ -181,7 +187,8 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                 var _ = (int) redirect.invokeExact(actions, to.output(), 1);
                 var _ = (int) redirect.invokeExact(actions, to.errors(), 2);
             }
-            // If this process inherited that it ignores ended programs, their exit codes are lost.
+            // Restore the default action of SIGCHLD. If this process was started with that signal
+            // ignored, the exit codes of its children would be lost.
             var _ =
                     (MemorySegment)
                             LINKER.downcallHandle(
@@ -199,7 +206,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                     (int)
                             function("posix_spawnattr_setsigmask", ADDRESS, ADDRESS)
                                     .invokeExact(attributes, noSignals);
-            // It would also inherit that the launcher ignores many signals.
+            // The launcher ignores many signals, and a program would inherit that too.
             MemorySegment defaults = arena.allocate(STRUCTURE_BYTES, Long.BYTES);
             defaults.set(JAVA_LONG, 0, ALL_BUT_HUP_AND_INT);
             var _ =

@@ -11,7 +11,8 @@ import java.nio.file.Path;
 
 /**
  * Tells how many sectors all programs together have read from a block device. The kernel counts a
- * read before anybody can see its bytes. Any thread.
+ * read before anybody can see its bytes. So while the count stays the same, no page has come from
+ * the device into the page cache, and pages that were verified need no new check. Any thread.
  */
 final class DeviceReadCounter implements AutoCloseable {
     /** In the device's {@code stat}, the sectors follow the finished and the merged reads. */

@@ -8,7 +8,10 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.Set;
 
-/** Asks the kernel who else can reach an open file. See {@link DiskFile#isLastReference}. */
+/**
+ * Asks the kernel whether a descriptor is the last reference to a deleted file, so that truncating
+ * the file harms nobody. It implements {@link DiskFile#isLastReference}.
+ */
 final class FileReferences {
     /**
      * Ext4, XFS, Btrfs and tmpfs. Elsewhere, the kernel may not see all users: those on other
@@ -25,6 +28,10 @@ final class FileReferences {
 
     private FileReferences() {}
 
+    /**
+     * Whether the file has no name and no other user. The test for other users is to take a write
+     * lease, and to release it at once.
+     */
     static boolean isLast(int fd, Path path) throws PosixException {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment status = arena.allocate(LinuxDisk.STATUS_BYTES_MAX, Long.BYTES);
@@ -43,7 +50,7 @@ final class FileReferences {
             }
         }
         // An open through /proc during the lease sends a signal. The usual SIGIO would end the
-        // process, and this one is ignored. The end of a lease resets the choice.
+        // process, so choose SIGURG, which is ignored. The end of a lease resets the choice.
         check("fcntl", path, LinuxCalls.fcntl(fd, F_SETSIG, SIGURG));
         // The kernel refuses a write lease while another descriptor or its mapping exists.
         int result = LinuxCalls.fcntl(fd, F_SETLEASE, LinuxCalls.F_WRLCK);

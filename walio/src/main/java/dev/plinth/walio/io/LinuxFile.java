@@ -230,9 +230,11 @@ final class LinuxFile implements DiskFile {
     }
 
     /**
-     * The call is only a hint, but it may report a failed write, which the next sync then does not
-     * report again. On a network file system, that can be a missing permission. A sandbox differs
-     * in that it gives the same error for a descriptor that does not exist.
+     * Whether an error of {@code sync_file_range} only means that the call is unsupported or
+     * forbidden, and can be ignored. Other errors must be thrown: they may report a failed write,
+     * which the next sync does not report again. A permission error can come from a sandbox or from
+     * a failed write on a network file system. Only a sandbox gives the same error for a descriptor
+     * that does not exist.
      */
     private static boolean isSyncRangeRefused(int errno, int flags) {
         return errno == Errno.ENOSYS.number()

@@ -78,7 +78,10 @@ public enum OptionalCall {
         return known;
     }
 
-    /** Finds the answer for the filter of the calling thread. */
+    /**
+     * Finds out whether the calling thread's seccomp filter, if it has one, lets a process survive
+     * the call.
+     */
     boolean tryOut() {
         if (prctl(PR_GET_SECCOMP, 0) == 0) {
             return true;
@@ -98,9 +101,10 @@ public enum OptionalCall {
     }
 
     /**
-     * The child cannot run Java. It runs only the C library's {@code syscall(number)}, and exits.
-     * The call's first two arguments are what {@code clone} has left in the registers: the address
-     * of the stack, and 0. So the call fails, or affects only the child.
+     * Makes the call in a child process, and returns whether no signal killed it. The child cannot
+     * run Java. It runs only the C library's {@code syscall(number)}, and exits. The call's first
+     * two arguments are what {@code clone} has left in the registers: the address of the stack, and
+     * 0. So the call fails, or affects only the child.
      */
     private boolean childSurvives() {
         try (Arena arena = Arena.ofConfined()) {

@@ -44,7 +44,7 @@ final class ProcessThreads {
         return false;
     }
 
-    /** Returns nothing if the thread has just ended. */
+    /** Reads a thread's {@code stat} file. Returns an empty string if the thread has just ended. */
     private static String status(Path thread) {
         try {
             return Files.readString(thread.resolve("stat"), StandardCharsets.ISO_8859_1);

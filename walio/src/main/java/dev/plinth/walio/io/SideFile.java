@@ -13,8 +13,9 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records that are derived from a database and kept beside it, so that a start need not derive them
- * again. One thread at a time.
+ * A file beside the database with records that are derived from it, so that a start need not derive
+ * them again. The saved key index and the page checksums are stored in this way. One thread at a
+ * time.
  *
  * <p>The database stores a <em>mark</em>, a hash of all records up to some point. Records are only
  * used if they lead to that mark. So a file that is stale, incomplete or from another database
@@ -168,7 +169,10 @@ public final class SideFile implements AutoCloseable {
         return mark();
     }
 
-    /** The second bit keeps it apart from {@link #NO_MARK}. */
+    /**
+     * The mark of the records so far. Bit 0 is the file's number, and bit 1 is always set, so that
+     * it never equals {@link #NO_MARK}.
+     */
     private long mark() {
         return (hash & ~1L) | 2 | number;
     }

@@ -11,8 +11,8 @@ import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
 
 /**
- * Whether the terminal of the standard input shows what is typed. {@link java.io.Console} can only
- * change that if the standard output is a terminal too.
+ * Switches whether the terminal of the standard input shows what is typed, for reading passwords.
+ * {@link java.io.Console} can only change that if the standard output is a terminal too.
  */
 public final class TerminalEcho {
     /** More than the C library's {@code struct termios}. */
