@@ -67,8 +67,8 @@ public final class Bucket {
      * none.
      *
      * <p>Except in {@link Database#view}, the first slice makes the end of its transaction take
-     * many microseconds, because the JVM must tell all threads. In a short transaction, prefer
-     * {@link #getBytes} or a {@link ByteView}.
+     * many microseconds, because the JVM must stop each thread briefly to invalidate the slices. In
+     * a short transaction, prefer {@link #getBytes} or a {@link ByteView}.
      */
     public @Nullable MemorySegment get(byte[] key) {
         return get(key, key.length);
@@ -386,6 +386,10 @@ public final class Bucket {
         tree.setFillPercent(value);
     }
 
+    /**
+     * The bucket's transaction, as a write transaction. Throws if it has ended or is read-only, so
+     * each change calls this first.
+     */
     private WriteTransaction writer() {
         transaction.requireOpen();
         if (transaction instanceof WriteTransaction writer) {

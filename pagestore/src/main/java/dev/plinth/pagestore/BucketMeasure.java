@@ -8,9 +8,10 @@ import dev.plinth.pagestore.tree.BucketTree;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Measures the committed pages of a bucket. Like bbolt, it takes the end of a page's last element
- * as the number of used bytes, which assumes that the elements are packed. It tolerates a page with
- * several parents, but not so many that the work would exceed the file's size by far.
+ * Computes the {@link BucketStats} of a bucket by walking its committed pages. Like bbolt, it takes
+ * the end of a page's last element as the number of used bytes, which assumes that the elements are
+ * packed. In a damaged file, a page can have several parents. The walk tolerates that, but throws
+ * once it has visited several times as many pages as the file has.
  */
 final class BucketMeasure {
     private static final long VISITS_PER_PAGE_MAX = 4;

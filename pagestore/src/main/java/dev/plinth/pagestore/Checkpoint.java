@@ -1,7 +1,7 @@
 package dev.plinth.pagestore;
 
 /**
- * A state that is on stable storage.
+ * The result of {@link Database#checkpoint}: the committed state that is now on stable storage.
  *
  * @param txid the transaction whose commit created the state
  * @param metaTxid the id in its meta page. An even id is written to the first meta page, an odd one

@@ -11,7 +11,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes the states of a database durable while its writer continues. Any thread.
+ * Makes the committed states of a {@link Database} durable while its writer continues. A state is
+ * the version of the database that one commit has created. Any thread.
  *
  * <p>With {@link Durability#AT_CHECKPOINT}, a commit writes its pages to the file without a sync
  * and publishes them. A reader of the new state sees these pages through the mapping: on Linux, a
@@ -88,7 +89,10 @@ final class Checkpoints {
         durable = new DurableState(found, found.txid(), readers.claim(found.txid()));
     }
 
-    /** Changes with each checkpoint; null while no reader slot protects a durable state. */
+    /**
+     * A token for the durable state, to compare by identity: each checkpoint replaces it. Null
+     * while no reader slot protects a durable state.
+     */
     @Nullable Object durable() {
         return durable;
     }
@@ -110,6 +114,7 @@ final class Checkpoints {
         return database.started(current.state, slot, null);
     }
 
+    /** Pins the durable state and opens its side files, for a copy to another machine. */
     TransferCopy beginTransfer(String kind) {
         checkpointing.lock();
         try {
@@ -152,13 +157,17 @@ final class Checkpoints {
         }
     }
 
-    /** See {@link Database#commitInSteps}. */
+    /**
+     * Runs several commits while checkpoints wait. If they throw, the database accepts no more
+     * writes, so that no checkpoint makes half of the change durable.
+     */
     void holdBackDuring(Runnable steps) {
         checkpointing.lock();
         try {
             steps.run();
         } catch (RuntimeException | Error e) {
-            // Before the lock is free, because the current state may be a part of the change.
+            // Record the failure before the lock is released, because the current state may contain
+            // only a part of the change.
             database.failSteps(e);
             throw e;
         } finally {
@@ -167,7 +176,8 @@ final class Checkpoints {
     }
 
     boolean writeBehind() {
-        // The kernel reports a failed write only once, so a checkpoint must not overtake this.
+        // Exclude checkpoints. The kernel reports a failed write only once, so if this call got the
+        // error, a concurrent checkpoint would wrongly succeed.
         if (!checkpointing.tryLock()) {
             return false;
         }

@@ -27,9 +27,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes commits to the file, and owns what passes from one write transaction to the next: free
- * pages and buffers. Only for the thread that has the write transaction, except for {@link
- * #freeCounts}, {@link #totals} and {@link #shrinking}.
+ * Writes the commits of a {@link Database} to its file. It also owns the list of free pages and the
+ * buffers, which one write transaction leaves to the next. Only for the thread that has the write
+ * transaction, except for {@link #freeCounts}, {@link #totals} and {@link #shrinking}.
  */
 final class CommitWriter {
     private final Options options;
@@ -77,7 +77,11 @@ final class CommitWriter {
         return free;
     }
 
-    /** Decides where a commit of about so many pages builds them, and where they go. */
+    /**
+     * Prepares a commit that will write about {@code pages} pages. Decides whether they go to free
+     * pages or extend the file, and whether they are built in a buffer or directly in the file's
+     * mapping.
+     */
     void prepare(long pages, long highWaterMark) {
         freelist().prepare(pages, sparePagesMax(highWaterMark));
         // Adjacent pages only save time, which is not worth the risk of running out of space.
@@ -162,8 +166,8 @@ final class CommitWriter {
     }
 
     /**
-     * If a commit finds no contiguous free space, it extends the file as long as at most this many
-     * pages are free; -1 means never. The extra space is only worth it if commits wait for the
+     * The number of free pages up to which a commit that finds no contiguous free space extends the
+     * file instead; -1 means never. The extra space is only worth it if commits wait for the
      * device.
      */
     private long sparePagesMax(long highWaterMark) {

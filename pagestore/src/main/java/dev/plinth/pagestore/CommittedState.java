@@ -12,8 +12,8 @@ import dev.plinth.walio.io.Mapping;
 import java.util.function.Consumer;
 
 /**
- * A committed state: its root, and a mapping that contains all its pages. Immutable and compared by
- * identity.
+ * The version of the database that one commit has created: its meta page, and a mapping that
+ * contains all its pages. Transactions begin from such a state. Immutable and compared by identity.
  */
 final class CommittedState {
     private final Meta meta;
@@ -44,7 +44,10 @@ final class CommittedState {
         return mapping;
     }
 
-    /** See {@link WriteTransaction#setMark}. */
+    /**
+     * The hash that identifies the caller's side file for this state, see {@link
+     * WriteTransaction#setMark}.
+     */
     long mark() {
         return mark;
     }

@@ -9,8 +9,9 @@ import java.util.Objects;
 import java.util.function.LongConsumer;
 
 /**
- * Copies a database to another one in key order, filling the pages completely. The copy has no free
- * space. It keeps nested buckets and sequences. The source is only read.
+ * Copies a database to another one in key order, like {@code bbolt compact}, filling the pages
+ * completely. The copy has no free space. It keeps nested buckets and sequences. The source is only
+ * read.
  */
 public final class Compaction {
     private static final long PROGRESS_STEP_BYTES = 1 << 20;

@@ -24,7 +24,8 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An open database. Any thread.
+ * An open database file in bbolt's format, on which callers begin read and write transactions. Each
+ * commit creates a new version of it, called a <em>state</em>. Any thread.
  *
  * <h2>Reading and writing</h2>
  *
@@ -102,8 +103,9 @@ public final class Database implements AutoCloseable {
 
     /**
      * Opens a database. If it does not exist and is opened for writing, creates it. Waits for the
-     * file lock as the options say. A commit drops the file's checksums, so opening it for writing
-     * first compares all pages with them.
+     * file lock as the options say. If the file has checksums from {@link #openWithChecksums}, the
+     * first commit makes them void. So opening such a file for writing first compares all pages
+     * with them.
      *
      * @throws DatabaseException.Invalid and its siblings if the file is not a page file
      * @throws IllegalStateException if this process keeps the file open; see {@link LockWait}
@@ -117,7 +119,7 @@ public final class Database implements AutoCloseable {
      * the database. If they are missing or belong to another state, this reads all pages to compute
      * them. Otherwise it reads none.
      *
-     * <p>However a database is opened, a page that does not have its checksum causes a {@link
+     * <p>However a database is opened, a page that does not match its checksum causes a {@link
      * DatabaseException.Corrupted}.
      *
      * @param options for writing, with {@link Durability#AT_CHECKPOINT}
@@ -289,12 +291,16 @@ public final class Database implements AutoCloseable {
 
     // ---------------------------------------------------------------- commit
 
-    /** A commit may be slow, but it ends without the thread that has begun its transaction. */
+    /**
+     * Makes the committing thread the owner of the writer lock. If another thread has begun the
+     * transaction, that one may now wait for the lock without a time limit, however slow the commit
+     * is.
+     */
     void beginCommit() {
         writer.takeOver();
     }
 
-    /** Steps 3 to 6 of {@link WriteTransaction#commit}. */
+    /** Writes a transaction's pages, syncs them as the options say, and publishes the new state. */
     void persist(WriteTransaction transaction, Meta meta) throws IOException {
         state = commits.write(state, meta, transaction.mark(), transaction.counters());
     }
@@ -370,7 +376,11 @@ public final class Database implements AutoCloseable {
         }
     }
 
-    /** Damage is not a failed write: the caller may go on reading, and get a repair meanwhile. */
+    /**
+     * Blocks further writes after {@link #commitInSteps} has thrown. A damaged page is remembered
+     * as such, so that later writes report the damage and not a failed write: the caller may then
+     * go on reading, and get a repair meanwhile.
+     */
     void failSteps(Throwable cause) {
         if (failure == null && cause instanceof DatabaseException.Corrupted corrupted) {
             damage = corrupted;
@@ -382,6 +392,7 @@ public final class Database implements AutoCloseable {
         return damage != null;
     }
 
+    /** Throws if an earlier failure has blocked all writes. */
     void requireSound() {
         Throwable cause = failure;
         if (cause != null) {
@@ -399,7 +410,7 @@ public final class Database implements AutoCloseable {
      * only the pages that they need, and a {@link Scan} or a copy frees the pages that it has
      * loaded.
      *
-     * @param bytes is asked once, when the file is larger than 64 MiB
+     * @param bytes gives that size. It is called once, when the file is larger than 64 MiB
      */
     public void limitCache(LongSupplier bytes) {
         if (!options.lockInMemory()) {
@@ -449,7 +460,7 @@ public final class Database implements AutoCloseable {
                         });
     }
 
-    /** Sets who is told, on the reader's thread, whenever a page does not have its checksum. */
+    /** Sets who is told, on the reader's thread, whenever a page does not match its checksum. */
     public void onDamage(Consumer<DamagedPage> listener) {
         pageFile.sums().onDamage(listener);
     }
@@ -463,7 +474,7 @@ public final class Database implements AutoCloseable {
         pageFile.expireChecks();
     }
 
-    /** Whether {@link #expireChecks} has anything to do. */
+    /** Whether any page counts as checked, so that {@link #expireChecks} has something to do. */
     public boolean hasChecks() {
         return pageFile.checked().isUsed();
     }
@@ -473,7 +484,10 @@ public final class Database implements AutoCloseable {
         pageFile.checked().onUse(callback);
     }
 
-    /** The files {@code NAME.KIND.N} beside the database, for what the caller derives from it. */
+    /**
+     * The files {@code NAME.KIND.N} beside the database, in which the caller can save data that it
+     * derives from the database, such as an index.
+     */
     public SideFile sideFile(String kind, int format) {
         return pageFile.sideFile(kind, format);
     }
@@ -498,7 +512,10 @@ public final class Database implements AutoCloseable {
         return options;
     }
 
-    /** The build renames this to {@code options}; see {@code OldMethods}. */
+    /**
+     * The method {@code options()} of release 0.1.0. Java cannot overload by return type, so the
+     * build renames this method to {@code options}; see {@code OldMethods}.
+     */
     @SuppressWarnings("deprecation")
     dev.plinth.pagestore.Options old$options() {
         return dev.plinth.pagestore.Options.of(options);

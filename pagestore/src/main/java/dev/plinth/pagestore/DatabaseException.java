@@ -5,8 +5,10 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The names in release 0.1.0. A catch clause for either name must work, so each exception extends
- * its old name, which extends the new base class, which extends this one.
+ * The deprecated names of the page store's exceptions, kept for programs written for release 0.1.0.
+ * The page store throws the types in the package {@code error}. A catch clause for either name must
+ * work, so each of those extends the nested class of the same name here. The nested classes extend
+ * the new base class, which extends this class.
  *
  * @deprecated use {@link dev.plinth.pagestore.error.DatabaseException}
  */

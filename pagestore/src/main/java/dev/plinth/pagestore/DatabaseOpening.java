@@ -9,14 +9,17 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the newest state in a file, checks it, and makes it durable before anyone relies on it. */
+/**
+ * Opens a {@link Database}: finds the newest committed state in its file, checks it, and makes it
+ * durable before anyone relies on it.
+ */
 final class DatabaseOpening {
     /** No real file reaches this many transactions. Larger ids could overflow. */
     private static final long TXID_MAX = Long.MAX_VALUE / 2;
 
     /**
-     * With checksums, a start needs no page. Loading a small file still makes the first reads
-     * faster.
+     * A file with saved checksums is preloaded only up to this size. Opening it reads no page, but
+     * loading a small file still makes the first reads faster.
      */
     private static final long PRELOAD_BYTES_MAX = 256 << 20;
 
@@ -79,7 +82,8 @@ final class DatabaseOpening {
     }
 
     /**
-     * Checks what the checksum does not cover, because another program may have written the page.
+     * Checks that a meta page's page size and transaction id are plausible. A valid checksum does
+     * not prove that, because another program may have written the page.
      *
      * @return what is wrong, or null
      */

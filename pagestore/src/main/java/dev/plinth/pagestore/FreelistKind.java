@@ -1,7 +1,8 @@
 package dev.plinth.pagestore;
 
 /**
- * The name in release 0.1.0.
+ * How a commit chooses among the free pages. This copy of the enum remains for programs written for
+ * release 0.1.0.
  *
  * @deprecated use {@link dev.plinth.pagestore.options.FreelistKind}
  */

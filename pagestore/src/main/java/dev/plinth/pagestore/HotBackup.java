@@ -19,9 +19,10 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes one state to a separate file: two meta pages generated for it, then the file's pages
- * unchanged, including free ones. It reads through the open file, so it cannot accidentally copy
- * another file that has taken its name.
+ * Copies one committed state of a database that is in use to a file or a channel, like bbolt's
+ * {@code Tx.WriteTo}. The copy has two meta pages generated for that state, then the file's pages
+ * unchanged, including free ones, and optionally a {@link Trailer}. It reads through the open file,
+ * so it cannot accidentally copy another file that has taken its name.
  *
  * <p>Page 0 gets the state's transaction id and page 1 the id before it. In the original, an id's
  * parity determines its page. That does not matter here: both pages point to the same state, so the
@@ -90,6 +91,10 @@ final class HotBackup {
         return piece;
     }
 
+    /**
+     * Compares the pages just read with their checksums. Throws for a mismatch, unless the page is
+     * free in this state.
+     */
     private void verify(long first, MemorySegment piece) throws IOException {
         int pageSize = meta.pageSize();
         for (long at = 0; at < piece.byteSize(); at += pageSize) {

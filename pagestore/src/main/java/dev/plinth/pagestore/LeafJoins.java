@@ -7,7 +7,8 @@ import dev.plinth.pagestore.format.PageHeader;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Finds adjacent leaves whose content fits into fewer pages. Reads only committed pages; one
+ * Finds adjacent leaves whose content fits into fewer pages, so that {@link OnlineShrink} can join
+ * them. The <em>width</em> of a join is its number of leaves. Reads only committed pages; one
  * thread.
  *
  * <p>A join must save at least one page in {@value #WIDTH_PER_SAVED_PAGE}, or it is not worth the
@@ -81,6 +82,7 @@ final class LeafJoins {
         return best;
     }
 
+    /** Adds a leaf's elements to the join being evaluated. */
     private void take(long leaf) {
         int count = PageHeader.count(map, leaf);
         for (int i = 0; i < count; i++) {

@@ -3,7 +3,8 @@ package dev.plinth.pagestore;
 import dev.plinth.walio.io.Clock;
 
 /**
- * The name in release 0.1.0.
+ * How to wait for a database file that another process has locked. This record remains for programs
+ * written for release 0.1.0, and converts to its successor with {@link #current}.
  *
  * @deprecated use {@link dev.plinth.pagestore.options.LockWait}
  */

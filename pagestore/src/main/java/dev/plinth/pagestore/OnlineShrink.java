@@ -15,10 +15,10 @@ import java.util.Deque;
 import java.util.List;
 
 /**
- * Makes a file smaller while it is in use. Each step is a normal, short write transaction. It moves
- * some pages from the end of the file to free pages near the start, and merges half-empty leaves.
- * Once the last pages are free and no state needs them, it truncates the file. Reading and writing
- * continue in between.
+ * Makes a database file smaller while it is in use, which is how a member defragments without a
+ * pause. Each step is a normal, short write transaction. It moves some pages from the end of the
+ * file to free pages near the start, and merges half-empty leaves. Once the last pages are free and
+ * no state needs them, it truncates the file. Reading and writing continue in between.
  *
  * <p>A read transaction determines which pages to move, so the search does not block the writer. If
  * something has changed by the time a step gets to it, the step skips it.
@@ -50,8 +50,9 @@ public final class OnlineShrink {
     private static final long SLACK_PAGES = 16;
 
     /**
-     * Small pages may leave no free run of this length before the size that the file should reach.
-     * So a page this long moves to any lower place: one large value must not keep the file large.
+     * A node of at least this many pages may move to any lower place, even beyond the size that the
+     * file should reach. There may be no free run that long below that size, and one large value
+     * must not keep the file large.
      */
     private static final long LONG_RUN_PAGES = 8;
 
@@ -140,7 +141,8 @@ public final class OnlineShrink {
 
     /**
      * Finds work for the next steps, unless there is some left. This reads all trees. {@link #step}
-     * does it if necessary, but a caller whose steps block others should do it before.
+     * does it if necessary, but a caller that holds a lock during its steps should search before it
+     * takes the lock.
      */
     public void search() {
         if (candidates.isEmpty() && !isSearched) {

@@ -1,8 +1,9 @@
 package dev.plinth.pagestore;
 
 /**
- * The name in release 0.1.0. A wildcard import of this package selects this class, so either import
- * the new one by name, or use {@link Database#open(java.nio.file.Path,
+ * How to open a database. This record remains for programs written for release 0.1.0, and converts
+ * to its successor with {@link #current}. A wildcard import of this package selects this class, so
+ * either import the new one by name, or use {@link Database#open(java.nio.file.Path,
  * java.util.function.UnaryOperator)}, which needs no import.
  *
  * @deprecated use {@link dev.plinth.pagestore.options.Options}

@@ -24,12 +24,12 @@ import org.jspecify.annotations.Nullable;
  * Re-reads a database in small steps from the device while it is in use, to find damaged pages
  * before someone needs them.
  *
- * <p>A turn protects the durable state, whose pages are on the device and do not change. It reads
- * the pages of its trees with direct I/O, because the page cache would hide what the disk has lost.
- * It checks each page with the same rules as the first access through the mapping, and its keys
- * against the parent's. Between turns nothing is protected, so the scrub does not make the file
- * grow. The next turn continues at the key where the last one stopped, in whatever state is durable
- * then.
+ * <p>A <em>pass</em> checks all pages once, in small steps called <em>turns</em>. A turn pins the
+ * durable state, whose pages are on the device and do not change. It reads the pages of its trees
+ * with direct I/O, because the page cache would hide what the disk has lost. It checks each page
+ * with the same rules as the first access through the mapping, and its keys against the parent's.
+ * Between turns nothing is protected, so the scrub does not make the file grow. The next turn
+ * continues at the key where the last one stopped, in whatever state is durable then.
  *
  * <p><b>What it cannot detect:</b> in a database without checksums, a changed value goes unnoticed
  * unless the device reports an error. If the file system does not support direct I/O, the scrub

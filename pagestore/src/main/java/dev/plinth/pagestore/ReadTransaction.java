@@ -18,9 +18,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One version of the database. It never changes while the transaction is open, whatever others
- * commit. Any number of threads may use it at once, and any thread may end it. Cursors and views
- * created from it belong to one thread each.
+ * A transaction that reads one version of the database. That version never changes while the
+ * transaction is open, whatever others commit. Any number of threads may use it at once, and any
+ * thread may end it. Cursors and views created from it belong to one thread each.
  *
  * <p>An open transaction prevents reuse of the pages in its version, so a long transaction makes
  * the file grow. Beginning and ending take no lock.
@@ -134,7 +134,7 @@ public final class ReadTransaction extends Transaction {
      * for it, then all pages below the high water mark unchanged.
      *
      * @throws IOException if writing to the channel or reading the file fails
-     * @throws DatabaseException.Corrupted before it would write a page that does not have its
+     * @throws DatabaseException.Corrupted before it would write a page that does not match its
      *     checksum
      */
     public void writeTo(WritableByteChannel channel) throws IOException {

@@ -12,8 +12,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records which states are being read. Each open read transaction has a slot with the id of its
- * state. There is no lock, so readers never wait for each other or for the writer.
+ * Records which committed states of a database are being read, so that the writer does not reuse
+ * their pages. Each open read transaction has a slot with the id of its state. There is no lock, so
+ * readers never wait for each other or for the writer.
  *
  * <h2>Why a reader never loses its pages</h2>
  *
@@ -179,12 +180,13 @@ final class ReaderRegistry {
     }
 
     /**
-     * Like {@link #snapshots()}, but also complete if states other than the newest one can gain
-     * readers. Such a state has a slot of its own for as long as {@code durable} returns it. Its
-     * readers claim theirs meanwhile. If the first slot is released while we look, we could miss
-     * both: we may have passed the reader's slot before it was claimed. So we start over.
+     * Like {@link #snapshots()}, but also complete while readers can begin on the durable state,
+     * which is older than the newest one. The durable state has a slot of its own until a
+     * checkpoint replaces it. A single scan could pass a new reader's slot before it is claimed,
+     * and reach the durable state's slot after it is released, and so miss both. So the scan starts
+     * over if the durable state has changed meanwhile.
      *
-     * @param durable returns another object once another state can gain readers
+     * @param durable returns a token for the durable state, which each checkpoint replaces
      */
     @SuppressWarnings("ReferenceEquality") // an equal state has another slot
     long[] snapshots(Supplier<? extends @Nullable Object> durable) {

@@ -10,9 +10,10 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Reads runs of pages from the file into its own buffer, bypassing the mapping, and validates them.
- * A run is a page with the overflow pages that continue it. If the caller needs the following pages
- * next, they are read at the same time. The state must be protected by a read transaction.
+ * Reads runs of pages for {@link PageScrub} and validates them. It reads from the file into its own
+ * buffer, bypassing the mapping. A run is a page with the overflow pages that continue it. If the
+ * caller needs the following pages next, they are read at the same time. The state must be
+ * protected by a read transaction.
  *
  * <p>A run that is too long for the buffer is a single huge value. It is read in pieces, to make
  * sure that the device can read it, and its structure is checked in the mapping.
@@ -113,6 +114,7 @@ final class RunReader implements AutoCloseable {
         pageCount = 0;
     }
 
+    /** The memory that contains the last run loaded, at {@link #offset}. */
     MemorySegment bytes() {
         return bytes;
     }

@@ -4,9 +4,9 @@ import dev.plinth.pagestore.file.ScanWindow;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One pass through a large part of a database, in any number of transactions. If the database
- * {@linkplain Database#limitCache does not fit into the memory}, its cursors read ahead, and do not
- * evict the pages that other readers use. One thread at a time.
+ * Creates the cursors for one pass through a large part of a database, which may span any number of
+ * transactions. If the database {@linkplain Database#limitCache does not fit into the memory}, its
+ * cursors read ahead, and do not evict the pages that other readers use. One thread at a time.
  */
 public final class Scan implements AutoCloseable {
     private @Nullable ScanWindow window;

@@ -7,9 +7,10 @@ import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Slices of the mapping that become invalid when the transaction ends: using one later throws
- * {@link IllegalStateException}. The underlying scope is only created for the first slice, so
- * transactions that use nothing but views do not pay for it.
+ * Gives a transaction's caller keys and values as slices of the mapped file. They become invalid
+ * when the transaction ends: using one later throws {@link IllegalStateException}. The underlying
+ * scope is only created for the first slice, so transactions that use nothing but views do not pay
+ * for it.
  */
 final class TransactionMemory {
     private final Mapping mapping;

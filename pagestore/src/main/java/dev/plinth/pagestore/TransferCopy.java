@@ -6,9 +6,11 @@ import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 
 /**
- * A pinned state as one file for another machine. bbolt can open it. It also contains the state's
- * checksums and the caller's records, which {@link Database#openWithChecksums} unpacks. One thread
- * at a time.
+ * A copy of a database's durable state for another machine, such as the snapshot that a leader
+ * sends to a follower. The state stays pinned until the copy is closed. The copy is one file that
+ * bbolt can open. After its last page, it carries the state's checksums and the caller's
+ * {@linkplain Database#sideFile side file}, which {@link Database#openWithChecksums} unpacks. One
+ * thread at a time.
  */
 public final class TransferCopy implements AutoCloseable {
     private final ReadTransaction transaction;
@@ -32,7 +34,7 @@ public final class TransferCopy implements AutoCloseable {
     /**
      * Writes the file from an offset to its end.
      *
-     * @throws DatabaseException.Corrupted before it would write a page that does not have its
+     * @throws DatabaseException.Corrupted before it would write a page that does not match its
      *     checksum
      */
     public void writeTo(WritableByteChannel channel, long offset) throws IOException {

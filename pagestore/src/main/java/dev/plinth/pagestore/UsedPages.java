@@ -18,7 +18,10 @@ import org.jspecify.annotations.Nullable;
  * Needs eight bytes per leaf.
  */
 public final class UsedPages {
-    /** Computing this many checksums takes about as long as asking the kernel for its reads. */
+    /**
+     * Up to this many pages are always checked again. That takes about as long as asking the kernel
+     * whether the device has been read meanwhile.
+     */
     private static final int FEW_PAGES = 8;
 
     private static final int[] EMPTY = {};
@@ -40,8 +43,8 @@ public final class UsedPages {
     public UsedPages() {}
 
     /**
-     * Returns what adds a bucket's pages by their offsets, or null if pages have no checksums. Call
-     * this before the transaction looks at a page.
+     * Returns a listener that takes the offset of a bucket's page and adds that page, or null if
+     * pages have no checksums. Call this before the transaction looks at a page.
      */
     @Nullable LongConsumer listenerFor(Bucket bucket) {
         if (!beginIn(bucket.transaction())) {
@@ -88,7 +91,7 @@ public final class UsedPages {
     /**
      * Checks the pages that were used since the last call. Their transaction must still be open.
      *
-     * @throws DatabaseException.Corrupted if one of them does not have its checksum
+     * @throws DatabaseException.Corrupted if one of them does not match its checksum
      */
     public void recheck() {
         int end = size;

@@ -158,8 +158,9 @@ public final class WriteTransaction extends Transaction {
     }
 
     /**
-     * Ties this and all later states to the caller's {@link Database#sideFile}. The mark is only
-     * stored together with checksums, and is lost when any other program changes the file.
+     * Ties this and all later states to the caller's {@link Database#sideFile}. The mark is the
+     * hash that identifies the records of that file. The mark is only stored together with
+     * checksums, and is lost when any other program changes the file.
      */
     public void setMark(long newMark) {
         requireOpen();
@@ -417,6 +418,12 @@ public final class WriteTransaction extends Transaction {
             return buffer.segment().asSlice(buffer.offset(), pages * base.meta().pageSize());
         }
 
+        /**
+         * Completes an allocation, and returns its first page.
+         *
+         * @param free the first page that the free list has given; 0 if it had none, so that the
+         *     file must grow
+         */
         private long taken(long free, long pages) {
             long first = free;
             if (first == 0) {

@@ -1,7 +1,7 @@
 package dev.plinth.pagestore.check;
 
 /**
- * What to check, and how to print keys.
+ * The options of a {@link ConsistencyChecker}: what to check, and how to print keys.
  *
  * @param startPage check only the tree below this page; 0 for the whole file
  * @param printableKeys print readable keys as text, like the command line does; otherwise all keys

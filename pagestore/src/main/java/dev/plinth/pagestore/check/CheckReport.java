@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Receives findings, and tracks the path of pages to the current position. */
+/**
+ * Passes the findings of a consistency check to its caller, and tracks the path of pages from the
+ * root to the current position, which findings print.
+ */
 final class CheckReport {
     private final Consumer<Finding> findings;
     private final boolean printableKeys;

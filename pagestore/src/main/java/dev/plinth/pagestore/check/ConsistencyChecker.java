@@ -15,10 +15,11 @@ import java.util.Locale;
 import java.util.function.Consumer;
 
 /**
- * Checks one state of a file. First it checks the list of free pages. Then, bucket by bucket and
- * parents before children, it checks that each page is reached exactly once and is not free, and
- * that its keys are in order. Finally it checks that every unreached page is free. It skips that
- * last step if a part of the tree was unreadable, because the pages below it are unknown.
+ * Checks the consistency of one committed state of a database file, like {@code bbolt check}. First
+ * it checks the list of free pages. Then, bucket by bucket and parents before children, it checks
+ * that each page is reached exactly once and is not free, and that its keys are in order. Finally
+ * it checks that every unreached page is free. It skips that last step if a part of the tree was
+ * unreadable, because the pages below it are unknown.
  *
  * <p>A run is a page with its overflow pages. The check stores a few bits per page of the file. It
  * never descends twice into the same branch or bucket, so it takes time proportional to the file's
@@ -42,7 +43,7 @@ public final class ConsistencyChecker {
 
     private final PageBits unreadable;
 
-    /** Pages whose nested buckets are known. */
+    /** Pages that have been searched for nested buckets. */
     private final PageBits collected;
 
     private final CheckReport report;
@@ -234,6 +235,10 @@ public final class ConsistencyChecker {
 
     // ---------------------------------------------------------------- pages
 
+    /**
+     * Marks a page and the tree below it as reached, and reports pages that are free, of the wrong
+     * type, or reached before.
+     */
     private void reach(long page) {
         if (!readable(page)) {
             return;

@@ -1,7 +1,7 @@
 package dev.plinth.pagestore.check;
 
 /**
- * A sign of damage.
+ * A sign of damage that the consistency check has found in a database file.
  *
  * @param kind type of damage
  * @param page where it was found

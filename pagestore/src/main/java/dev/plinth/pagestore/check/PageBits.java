@@ -1,6 +1,9 @@
 package dev.plinth.pagestore.check;
 
-/** One bit for each page of a file. */
+/**
+ * A set of page ids, with one bit for each page of a file. It ignores ids outside the file, which a
+ * damaged page may contain.
+ */
 final class PageBits {
     private final long pages;
     private final long[] words;

@@ -13,10 +13,11 @@ import java.util.zip.CRC32C;
 /**
  * The content of all pages of one commit, in native memory, until they are written. Runs (a page
  * with its overflow pages) are allocated one after another. So pages that are adjacent in the file
- * and were allocated in that order are also adjacent in memory, and can be written together. Owned
- * by the writer.
+ * and were allocated in that order are also adjacent in memory, and can be written together. The
+ * memory consists of <em>chunks</em>, which later commits reuse. Owned by the writer.
  *
- * <p>After {@link #buildIn}, runs that the file already has take no memory and no write call.
+ * <p>After {@link #buildIn}, runs that lie within the existing file are built directly in its
+ * mapping, and need neither memory here nor a write call.
  */
 public final class CommitBuffer {
     /**
@@ -33,6 +34,7 @@ public final class CommitBuffer {
     /** How much to write before telling the device to start on it. */
     private static final long PIECE_BYTES = 1 << 20;
 
+    /** No write call crosses a multiple of this offset, see {@link #writeInParts}. */
     private static final long PART_BYTES = UnsyncedRuns.BEHIND_PIECE_BYTES;
 
     private static final int ALIGNMENT = 4096;
@@ -139,7 +141,7 @@ public final class CommitBuffer {
     /** The memory of the last run added. */
     public MemorySegment segment() {
         int run = runs - 1;
-        // Only the run, so that no mistake can reach a committed page.
+        // Return only the run's part of the mapping, so that no mistake can reach a committed page.
         return chunkOf[run] == IN_FILE
                 ? mapped.asSlice(pages[run] * pageSize, bytes(run))
                 : chunks.get(chunk).segment;
@@ -181,6 +183,7 @@ public final class CommitBuffer {
      *
      * @param startEarly tell the device to start writing while more data follows; useful if a sync
      *     comes next
+     * @return the number of write calls
      */
     public int writeTo(DiskFile file, boolean startEarly) throws IOException {
         long[] order = bufferedRunsByPage();
@@ -228,7 +231,9 @@ public final class CommitBuffer {
         return count == runs ? order : Arrays.copyOf(order, count);
     }
 
-    /** Returns the number of calls. */
+    /**
+     * Writes pieces one after another with one call, if there are any. Returns the number of calls.
+     */
     private static int write(DiskFile file, List<MemorySegment> pieces, long position)
             throws IOException {
         if (pieces.size() == 1) {
@@ -240,9 +245,10 @@ public final class CommitBuffer {
     }
 
     /**
-     * Linux may cache all the bytes of a call as one unit (a folio), and writes a unit back only as
-     * a whole. So no call may be longer than a piece that is written behind. A later write to a
-     * single page also takes longer the larger its folio is.
+     * Writes with calls of at most {@link #PART_BYTES}, and returns their number. Linux may cache
+     * all the bytes of a call as one unit (a folio), and writes a unit back only as a whole. So a
+     * longer call would keep {@link UnsyncedRuns} from writing back small pieces. A later write to
+     * a single page also takes longer the larger its folio is.
      */
     private static int writeInParts(DiskFile file, List<MemorySegment> pieces, long position)
             throws IOException {
@@ -266,7 +272,10 @@ public final class CommitBuffer {
         return calls + write(file, part, start);
     }
 
-    /** Before the first write, so that the file keeps its last state. */
+    /**
+     * Throws if runs overlap each other or a meta page. This runs before the first write, so that
+     * the file keeps its last state.
+     */
     private void checkApart(long[] order) {
         // Pages 0 and 1 are the meta pages.
         long end = 2;
@@ -279,6 +288,7 @@ public final class CommitBuffer {
 
     /**
      * Collects runs that are adjacent in the file. Those also adjacent in memory become one piece.
+     * Returns the position in {@code order} after the last one.
      */
     private int gather(long[] order, int from, List<MemorySegment> pieces) {
         int first = run(order, from);

@@ -11,10 +11,12 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Ties a state to the files beside the database ({@link dev.plinth.walio.io.SideFile}). The marks
- * follow the structure in a meta page. bbolt ignores these bytes and writes zeros there, so its
- * first commit cuts the tie. Each mark is mixed with the structure's checksum, so a tool that only
- * edits the structure cuts it too.
+ * The two marks in a meta page. A mark is a hash that identifies the records in a {@link
+ * dev.plinth.walio.io.SideFile} beside the database, and so proves that they belong to this state.
+ *
+ * <p>The marks follow bbolt's fields in the meta page. bbolt ignores these bytes and writes zeros
+ * there, so its first commit makes the side files void. Each mark is mixed with the checksum of
+ * bbolt's fields, so a tool that only edits those fields makes them void too.
  *
  * @param sums the mark of the pages' checksums
  * @param caller the mark that the database's user has set
@@ -34,7 +36,7 @@ public record MetaMarks(long sums, long caller) {
         }
     }
 
-    /** Adds the marks to a page that already has its structure. */
+    /** Adds the marks to a page that already has bbolt's fields. */
     public void write(MemorySegment page) {
         page.set(Bytes.LONG, Meta.SIZE, mixed(sums, page));
         page.set(Bytes.LONG, Meta.SIZE + Long.BYTES, mixed(caller, page));

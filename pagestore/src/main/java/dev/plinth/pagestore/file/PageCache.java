@@ -9,8 +9,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells the kernel what to read and what to forget, once the file is too large to stay in memory.
- * Any thread.
+ * Steers the kernel's page cache once the database file is too large to stay in memory: it tells
+ * the kernel which pages to read and which to drop. Any thread.
  *
  * <p>On a page fault, the kernel reads 128 KiB or more around the page. That warms the cache up
  * quickly, but evicts useful pages once it is full. So we allow it for a limited number of faults.
@@ -18,7 +18,10 @@ import org.jspecify.annotations.Nullable;
  * would also stop the read-ahead, but newer kernels then no longer notice which pages are in use.
  */
 public final class PageCache {
-    /** Asking for the size of the memory takes a while, so a smaller file does not. */
+    /**
+     * The limit is only asked for once the file is larger than this, because finding the size of
+     * the memory takes a while.
+     */
     private static final long SMALL_FILE_BYTES = 64 << 20;
 
     /** The kernel may ignore the rest of a longer request. */
@@ -27,7 +30,7 @@ public final class PageCache {
     /** An estimate of what a fault loads. Most devices are set to less. */
     private static final long FAULT_BYTES = 512 << 10;
 
-    /** How many expiries of its check a run counts as read lately. */
+    /** {@link #recent} is cleared after this many calls of {@link #checksExpired}. */
     private static final int RECENT_EXPIRIES = 30;
 
     private final PageFile pageFile;
@@ -39,7 +42,10 @@ public final class PageCache {
     private final CheckedPages recent = new CheckedPages();
 
     private int expiries;
+
+    /** Gives {@link #limitBytes}; null once it has been called. */
     private @Nullable LongSupplier unaskedLimit;
+
     private volatile long limitBytes = Long.MAX_VALUE;
 
     PageCache(PageFile pageFile) {
@@ -69,6 +75,7 @@ public final class PageCache {
         }
     }
 
+    /** Whether the file is larger than the memory that can cache it. */
     boolean isTooSmall() {
         return pageFile.fileBytes() > limitBytes;
     }

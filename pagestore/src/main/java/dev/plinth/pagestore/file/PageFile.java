@@ -27,8 +27,8 @@ import java.util.Locale;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * An open, locked page file and its mapping. Writes use positioned write calls, so that a full disk
- * causes an error code and not a signal. {@link WritableMapping} is the only exception.
+ * An open, locked database file and its mapping. Writes use positioned write calls, so that a full
+ * disk causes an error code and not a signal. {@link WritableMapping} is the only exception.
  *
  * <p>The mapping never moves while readers use it. It covers more than the file, so new pages
  * appear in it as the file grows. When the file outgrows it, we create a larger mapping and keep
@@ -302,7 +302,10 @@ public final class PageFile implements AutoCloseable {
         cache.checksExpired();
     }
 
-    /** What {@link Mapping#deviceReads} was before the checks that are valid now. */
+    /**
+     * The value of {@link Mapping#deviceReads} at the last {@link #expireChecks}. All page checks
+     * that count now were made after it.
+     */
     public long readsAtExpiry() {
         return readsAtExpiry;
     }
@@ -337,8 +340,8 @@ public final class PageFile implements AutoCloseable {
     }
 
     /**
-     * Reads a page, which may be free, between two commits. Returns whether it has its checksum.
-     * Any thread.
+     * Reads a page, which may be free, between two commits. Returns whether it matches its
+     * checksum. Any thread.
      */
     public boolean readIntact(long page, MemorySegment target) throws IOException {
         synchronized (writing) {
@@ -544,7 +547,7 @@ public final class PageFile implements AutoCloseable {
 
     /**
      * Writes the pages of a commit, without syncing. Those of the tree count as validated from now
-     * on, because we created them.
+     * on, because we created them. Returns the number of write calls.
      */
     public int write(CommitBuffer buffer) throws IOException {
         boolean syncFollows = options.durability() == Durability.EVERY_COMMIT;

@@ -10,8 +10,8 @@ import java.nio.file.Path;
 import java.util.Locale;
 
 /**
- * The rules for the bytes of a page in one committed state, whether they are in the mapping or in a
- * buffer. A run is a page with its overflow pages. Invalid bytes cause a {@link
+ * Validates the bytes of pages for one committed state of the database, whether they are in the
+ * mapping or in a buffer. A run is a page with its overflow pages. Invalid bytes cause a {@link
  * DatabaseException.Corrupted}, never an access outside the run. Immutable; any thread.
  */
 public final class PageRules {
@@ -83,8 +83,8 @@ public final class PageRules {
     }
 
     /**
-     * Checks that the run at this offset has its checksums and is a branch or a leaf, with every
-     * element inside it.
+     * Checks that the run at this offset matches its checksums and is a branch or a leaf, with
+     * every element inside it.
      */
     public void requireTreePage(MemorySegment bytes, long offset, long page) {
         requireRun(bytes, offset, page);
@@ -183,7 +183,10 @@ public final class PageRules {
         }
     }
 
-    /** Also for branches, whose elements have the same size as those of leaves. */
+    /**
+     * Checks that the array of elements fits into the run. This also works for branches, whose
+     * elements have the same size as those of leaves.
+     */
     private void checkElements(long page, long offset, int count, long end) {
         if (offset + PageHeader.SIZE + (long) count * LeafPage.ELEMENT_SIZE > end) {
             throw corrupted(page, count + " elements do not fit into " + (end - offset) + " bytes");

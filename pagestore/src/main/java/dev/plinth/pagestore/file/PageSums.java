@@ -19,7 +19,9 @@ import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 
 /**
- * The CRC-32C of each page, in memory. It takes four bytes per page.
+ * Holds the CRC-32C of each database page in memory, and checks pages against it. It takes four
+ * bytes per page. bbolt's format has no room for checksums, so {@link SavedSums} stores them beside
+ * the file.
  *
  * <p>The writer sets a page's checksum before it publishes the state with that page, and does not
  * change it while anyone can read the page. So readers need no lock.
@@ -94,7 +96,7 @@ public final class PageSums {
         }
     }
 
-    /** Whether the bytes at an offset have the page's checksum. True if it has none. */
+    /** Whether the bytes at an offset match the page's checksum. True if it has none. */
     public boolean matches(long page, MemorySegment bytes, long offset) {
         int expected = get(page);
         return expected == NONE || expected == compute(bytes, offset);
@@ -105,8 +107,8 @@ public final class PageSums {
     }
 
     private ByteBuffer readable(MemorySegment bytes, long offset, int pages) {
-        // If the device cannot read a mapped page, this throws. Within the CRC's machine code, the
-        // JVM would crash.
+        // Touch each page first. If the device cannot read a mapped page, that throws here, while
+        // the same fault within the CRC's machine code would crash the JVM.
         long length = (long) pages * pageSize;
         for (long at = 0; at < length; at += MEMORY_PAGE_BYTES) {
             var _ = (byte) BYTE.getOpaque(bytes, offset + at);
@@ -114,7 +116,7 @@ public final class PageSums {
         return bytes.asSlice(offset, length).asByteBuffer();
     }
 
-    /** Consumes the rest of the buffer. */
+    /** The checksum of the rest of the buffer, which it consumes. Never {@link #NONE}. */
     private static int sum(CRC32C crc, ByteBuffer page) {
         crc.reset();
         crc.update(page);

@@ -1,17 +1,18 @@
 package dev.plinth.pagestore.file;
 
 /**
- * Decides how much native memory a writer keeps for its next transaction. It follows the largest
- * recent one, so a steady load allocates nothing, and the memory of a burst is soon returned.
+ * Decides how much native memory the database's writer keeps in a buffer for its next transaction.
+ * The limit follows the largest recent transaction, so a steady load allocates nothing, and the
+ * memory of a burst is soon returned.
  */
 public final class RetainedBytes {
-    /** What a writer keeps that has little to do. */
+    /** How much a buffer keeps after it was told to shrink. */
     public static final long QUIET_BYTES = 64 << 10;
 
     static final long BYTES_MIN = 2L << 20;
     static final long BYTES_MAX = 64L << 20;
 
-    /** Each smaller transaction lowers the limit by one part in so many. */
+    /** Each smaller transaction lowers the limit by the limit divided by this number. */
     private static final int DECAY_PARTS = 16;
 
     private long limit;

@@ -12,9 +12,11 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.zip.CRC32C;
 
 /**
- * Keeps the checksums of the durable state in {@code NAME.sums.N}. Each checkpoint appends the
- * groups of pages that have changed, before it writes its meta page. Free pages have no checksum
- * there, so a start finds them without reading the trees.
+ * Saves the page checksums ({@link PageSums}) of the durable state in the {@link SideFile} {@code
+ * NAME.sums.N}, and loads them when the database is opened. The meta page stores the <em>mark</em>,
+ * a hash that identifies the saved records. Each checkpoint appends the groups of pages that have
+ * changed, before it writes its meta page. Free pages have no checksum there, so a start finds them
+ * without reading the trees.
  *
  * <pre>
  *   record:  groups of { u32 number, u32 checksum [32] }
@@ -143,7 +145,10 @@ public final class SavedSums {
         }
     }
 
-    /** Call this before a commit is published. */
+    /**
+     * Notes which pages a commit has written and freed, for the next {@link #save}. Call this
+     * before the commit is published.
+     */
     public void committed(long txid, CommitBuffer buffer) {
         long[] written = new long[2 * buffer.runCount()];
         for (int run = 0; run < buffer.runCount(); run++) {

@@ -5,14 +5,18 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 
 /**
- * The pages that one scan has brought into a {@link PageCache} that is too small. It reads ahead as
- * long as the scan goes through the file in order, forwards or backwards, and drops the pages
- * behind it. Pages that were in the cache before stay there. One thread at a time.
+ * Keeps a long scan from filling the page cache, if the database file is larger than the memory
+ * ({@link PageCache}). It reads ahead as long as the scan goes through the file in order, forwards
+ * or backwards, and drops the pages that the scan has left behind. Pages that were in the cache
+ * before stay there. One thread at a time.
  */
 public final class ScanWindow implements AutoCloseable {
     private static final long AHEAD_BYTES_MAX = 2 << 20;
 
-    /** A transaction needs the pages that it has changed once more, for its commit. */
+    /**
+     * How much stays cached behind the scan. A write transaction reads the pages that it has
+     * changed once more, for its commit.
+     */
     private static final long KEPT_BYTES_MAX = 16 << 20;
 
     /** A longer jump ends a sequence. */
@@ -35,7 +39,9 @@ public final class ScanWindow implements AutoCloseable {
         this.cache = cache;
     }
 
-    /** Like {@link Pages#locate}. */
+    /**
+     * Returns a page's offset like {@link Pages#locate}, but reads the page through this window.
+     */
     public long locate(Pages pages, long page) {
         if (cache.isTooSmall() && !pages.isChecked(page)) {
             pages.rules().requireReadable(page);

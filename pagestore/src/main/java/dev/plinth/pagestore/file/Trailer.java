@@ -16,9 +16,10 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Carries a state's {@linkplain SideFile side files} after the last page of its copy, so that the
- * receiver need not read all pages to derive them. To bbolt, these bytes are spare room. One thread
- * at a time.
+ * The end of a database copy that is sent to another machine. It follows the last page, and carries
+ * the {@linkplain SideFile side files} with the page checksums and the caller's records, so that
+ * the receiver need not read all pages to derive them. bbolt takes these bytes for unused space.
+ * One thread at a time.
  *
  * <pre>
  *   trailer:  a part for the checksums, then perhaps one for the caller's records
@@ -42,7 +43,7 @@ public final class Trailer implements AutoCloseable {
     private final List<Part> parts = new ArrayList<>();
     private final MetaMarks marks;
 
-    /** Opens the files of a state's marks. Leaves out what cannot be opened. */
+    /** Opens the side files that a state's marks identify. Leaves out what cannot be opened. */
     public Trailer(PageFile pageFile, MetaMarks wanted, String callerKind) {
         this.pageFile = pageFile;
         if (!add(SavedSums.KIND, wanted.sums())) {
@@ -70,7 +71,10 @@ public final class Trailer implements AutoCloseable {
         }
     }
 
-    /** A kind becomes part of a file name. */
+    /**
+     * Whether a text is a valid kind of side file. It becomes part of a file name, so only a few
+     * lower-case letters are allowed.
+     */
     private static boolean isKind(String text) {
         return text.length() < KIND_BYTES && text.matches("[a-z]+");
     }
@@ -149,8 +153,8 @@ public final class Trailer implements AutoCloseable {
                 return 0;
             }
             SideFile files = pageFile.sideFile(kind, ANY_FORMAT);
-            // They belong to the database that this one has replaced, which may still write to
-            // them.
+            // Existing side files belong to the database that this one has replaced, which may
+            // still write to them.
             files.removeUnused();
             MemorySegment chunk = arena.allocate(Math.min(length, CHUNK_BYTES));
             try (DiskFile target =

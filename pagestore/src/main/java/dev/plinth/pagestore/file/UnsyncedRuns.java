@@ -6,10 +6,11 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The pages written since the last checkpoint, as one bit per page. The writer adds pages. A
- * checkpoint takes the whole set and writes the pages to the device in ascending order, with at
- * most two pieces in flight. This keeps the device's queue short for the log, whose syncs would
- * otherwise wait behind the whole checkpoint. The sync that follows has almost nothing left to do.
+ * Tracks the database pages written since the last checkpoint, with one bit per page, and sends
+ * them to the device in small pieces. The writer adds pages. A checkpoint takes the whole set and
+ * writes the pages to the device in ascending order, with at most two pieces in flight. This keeps
+ * the device's queue short for the log, whose syncs would otherwise wait behind the whole
+ * checkpoint. The sync that follows has almost nothing left to do.
  *
  * <p>Between checkpoints, {@link #writeBehind} writes smaller pieces, so that a checkpoint usually
  * finds only a few pages.
@@ -21,7 +22,10 @@ final class UnsyncedRuns {
     /** A write to the log that queues behind this much takes about twice as long as usual. */
     static final int BEHIND_PIECE_BYTES = 128 << 10;
 
-    /** So much may wait for the checkpoint. The newest pages are often replaced before it. */
+    /**
+     * {@link #writeBehind} leaves this many bytes for the checkpoint. The newest pages are often
+     * replaced before it.
+     */
     static final int WAITING_BYTES_MAX = 2 * BEHIND_PIECE_BYTES;
 
     private record Span(long position, long length) {}

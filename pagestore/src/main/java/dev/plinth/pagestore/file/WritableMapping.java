@@ -7,9 +7,10 @@ import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A second mapping of the file, in which a large commit without a sync builds the pages that it
- * reuses. Scattered pages otherwise take a copy and a system call each, which is most of the time
- * of a load in random order. Readers never get this mapping. Owned by the writer.
+ * A second, writable mapping of the database file. A large commit without a sync builds its pages
+ * directly in it, where they go to free pages of the file. Scattered pages otherwise take a copy
+ * and a system call each, which is most of the time of a load in random order. Readers never get
+ * this mapping. Owned by the writer.
  *
  * <p>It only pays for {@link Durability#NEVER}, because the kernel protects a page again when it
  * writes it to the device, and the fault that follows costs as much as the call.
@@ -42,8 +43,8 @@ public final class WritableMapping implements AutoCloseable {
     }
 
     /**
-     * The pages of a state, for a commit that will write about {@code pages}. Null if the commit
-     * should use write calls.
+     * The writable mapping up to the high water mark, for a commit that will write about {@code
+     * pages}. Null if the commit should use write calls.
      */
     public @Nullable MemorySegment forCommit(long pages, long freePages, long highWaterMark) {
         if (syncs != pageFile.syncs()) {

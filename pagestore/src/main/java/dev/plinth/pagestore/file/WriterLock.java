@@ -8,8 +8,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The right to write a page file. Any thread may release it, because a write transaction may change
- * threads. A thread that waits for itself gets an exception.
+ * The lock that allows only one write transaction of a database at a time. Any thread may release
+ * it, because a write transaction may change threads. A thread that waits for a lock that it holds
+ * itself gets an exception instead of a deadlock.
  */
 public final class WriterLock {
     /** Fair, so that a loop that shrinks the file cannot lock out other writers. */
@@ -43,7 +44,11 @@ public final class WriterLock {
         acquirer = Thread.currentThread();
     }
 
-    /** Returns false if the lock has gone to another thread. */
+    /**
+     * Waits a limited time for the lock that this thread has acquired earlier, because it may have
+     * passed its transaction on. Returns true if it got the lock, and false if the lock has gone to
+     * another thread. Throws when the time is up.
+     */
     private boolean acquireFromSelf() {
         long start = clock.monotonicNanos();
         boolean interrupted = false;

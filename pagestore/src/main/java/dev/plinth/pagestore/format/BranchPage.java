@@ -3,7 +3,7 @@ package dev.plinth.pagestore.format;
 import java.lang.foreign.MemorySegment;
 
 /**
- * A branch page: the header, an array of elements, then the keys.
+ * The layout of a branch page in bbolt's format: the header, an array of elements, then the keys.
  *
  * <pre>
  *  element     0           4           8                       16

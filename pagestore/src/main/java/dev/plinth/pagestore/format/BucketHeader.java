@@ -3,7 +3,8 @@ package dev.plinth.pagestore.format;
 import java.lang.foreign.MemorySegment;
 
 /**
- * The value of a bucket element. The root pgid is the id of the bucket's root page.
+ * The layout of a bucket's header in bbolt's format. It is the value that the parent bucket stores
+ * under the bucket's name. The root pgid is the id of the bucket's root page.
  *
  * <pre>
  *   0               8               16

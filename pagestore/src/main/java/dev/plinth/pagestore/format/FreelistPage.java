@@ -3,8 +3,9 @@ package dev.plinth.pagestore.format;
 import java.lang.foreign.MemorySegment;
 
 /**
- * The stored list of free pages: a header, then ids of eight bytes each. A count of 0xFFFF means
- * that the real count did not fit: it is then in the first eight bytes, and the ids follow.
+ * The layout of the list of free pages in bbolt's format: a header, then ids of eight bytes each. A
+ * count of 0xFFFF means that the real count did not fit: it is then in the first eight bytes, and
+ * the ids follow.
  */
 public final class FreelistPage {
     private static final int ID_SIZE = 8;

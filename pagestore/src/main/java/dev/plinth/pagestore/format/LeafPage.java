@@ -3,7 +3,8 @@ package dev.plinth.pagestore.format;
 import java.lang.foreign.MemorySegment;
 
 /**
- * A leaf page: the header, an array of elements, then keys and values.
+ * The layout of a leaf page in bbolt's format: the header, an array of elements, then keys and
+ * values.
  *
  * <pre>
  *  element     0           4           8           12          16

@@ -3,7 +3,7 @@ package dev.plinth.pagestore.format;
 import java.lang.foreign.MemorySegment;
 
 /**
- * The root of one committed state, as stored in a meta page.
+ * The fields of a bbolt meta page, which describe one committed state of the database.
  *
  * <pre>
  *  page offset
@@ -14,7 +14,7 @@ import java.lang.foreign.MemorySegment;
  * </pre>
  *
  * <p>The checksum is FNV-1a over page bytes 16 to 71, so it does not cover the page header. The
- * rest of the page is zero.
+ * rest of the page is zero, except for the two marks that {@code MetaMarks} may add.
  *
  * @param pageSize page size in bytes
  * @param flags have no meaning; kept as they are

@@ -5,8 +5,9 @@ import java.lang.foreign.MemorySegment;
 import java.util.Locale;
 
 /**
- * The header of a run of pages. Only the first page of a run has one; the following pages contain
- * raw data, and free pages keep their old content.
+ * The layout of a page header in bbolt's format. A run is a page with the overflow pages that
+ * continue it. Only the first page of a run has one; the following pages contain raw data, and free
+ * pages keep their old content.
  *
  * <pre>
  *   0               8       10      12              16

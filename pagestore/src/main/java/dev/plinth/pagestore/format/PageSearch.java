@@ -19,7 +19,8 @@ final class PageSearch {
     /**
      * Returns the index of the key, or {@code -(insertion point) - 1}.
      *
-     * @param posField where an element has its field pos, which ksize follows
+     * @param posField the offset within an element of the key's position, which the key's size
+     *     follows
      * @param first the index of the first element to look at
      * @param estimate the share of the page's keys that may be below the key, or a negative number
      */

@@ -2,7 +2,10 @@ package dev.plinth.pagestore.format;
 
 import java.lang.foreign.MemorySegment;
 
-/** Numbered values that stay with their owner until a commit copies them into their pages. */
+/**
+ * Supplies the values for {@code WriteTransaction.append}, each identified by a number. They stay
+ * in the source's memory until the commit copies them into their pages, which saves a copy.
+ */
 public interface ValueSource {
     /** Size of a value in bytes. */
     int length(int number);

@@ -1,8 +1,8 @@
 package dev.plinth.pagestore.freelist;
 
 /**
- * Uses the lowest run of free pages that is long enough. It makes exactly the same choices as
- * bbolt's array freelist, so the same operations produce the same file.
+ * A list of free pages that allocates the lowest run that is long enough. It makes exactly the same
+ * choices as bbolt's array freelist, so the same operations produce the same file.
  */
 public final class ArrayFreelist extends Freelist {
     /** No page before this one is free. */

@@ -7,19 +7,21 @@ import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Places commits for fast writes. A device handles one long write much faster than many short ones,
- * so this list tries to give each commit adjacent pages. {@link #prepare} receives the number of
- * pages that a commit will need and looks for a single run. If there is none, the commit extends
- * the file as long as few pages are free. Otherwise, it uses free pages in ascending order,
+ * The default list of free pages, which chooses the pages of a commit so that it can be written
+ * fast. A run is a number of adjacent pages. A device handles one long write much faster than many
+ * short ones, so this list tries to give each commit adjacent pages. {@link #prepare} receives the
+ * number of pages that a commit will need and looks for a single run. If there is none, the commit
+ * extends the file as long as few pages are free. Otherwise, it uses free pages in ascending order,
  * continuing where the last commit stopped. That reaches the pages that were left alone the
  * longest, where most neighbours have become free in the meantime. If very many pages are free, it
  * skips those without a free neighbour.
  *
- * <p>The stored list needs a long run in every commit. Two such runs are reserved and take turns.
- * Otherwise, small allocations would break them up, and the file would grow by a new run every
- * time. When the list goes into a run that contained it before, only the pages with changed content
- * are written ({@link ListedPages}), so a commit does not become slower as more pages are free. If
- * the changed pages are too scattered, the list is sorted and written completely.
+ * <p>The <em>stored list</em> is the copy of this list in the file. It needs a long run in every
+ * commit. Two such runs are reserved and take turns. Otherwise, small allocations would break them
+ * up, and the file would grow by a new run every time. When the list goes into a run that contained
+ * it before, only the pages with changed content are written ({@link ListedPages}), so a commit
+ * does not become slower as more pages are free. If the changed pages are too scattered, the list
+ * is sorted and written completely.
  *
  * <p>Allocating a page takes one look at a single word if free pages are nearby. If there is no run
  * of some length, the list remembers that until freed pages could have created one.
@@ -37,10 +39,15 @@ public final class BitmapFreelist extends Freelist {
      */
     private static final long PAGES_PER_PIECE = 8;
 
-    /** With so many free pages for each one that it needs, a commit can choose among them. */
+    /**
+     * If a commit has this many free pages for each page that it needs, it skips those without a
+     * free neighbour.
+     */
     private static final long FREE_PER_NEEDED_PAGE = 16;
 
-    /** The pages of two such runs: two additional writes do not matter. */
+    /**
+     * A tolerance of twice {@link #PAGES_PER_PIECE}, because two additional writes do not matter.
+     */
     private static final long SLACK_PAGES = 16;
 
     /**
@@ -100,6 +107,7 @@ public final class BitmapFreelist extends Freelist {
             return end - first;
         }
 
+        /** Marks all pages of the run as outdated. */
         void nothingKnown() {
             stale.clear();
             stale.set(0, Math.toIntExact(length()));
@@ -291,6 +299,10 @@ public final class BitmapFreelist extends Freelist {
         }
     }
 
+    /**
+     * Applies this commit's changes to the stored list, and marks the changed pages as outdated in
+     * both runs.
+     */
     private ListedPages settledList(int pageSize) {
         ListedPages slots = listed;
         if (slots == null) {
@@ -307,6 +319,7 @@ public final class BitmapFreelist extends Freelist {
         return slots;
     }
 
+    /** Rebuilds the stored list in ascending order, and marks both runs as wholly outdated. */
     private ListedPages orderedList(int pageSize) {
         ListedPages slots = new ListedPages(freeOrPending(), pageSize);
         for (ListRun run : listRuns) {

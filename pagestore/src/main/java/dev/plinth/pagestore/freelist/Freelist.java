@@ -8,9 +8,11 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Free and pending pages. A page freed by transaction t still belongs to the states before t. It is
- * <em>pending</em> until no reader uses such a state, and only then becomes <em>free</em>. A run is
- * a number of adjacent pages.
+ * Tracks the unused pages of a database file, and allocates the pages of commits from them. A page
+ * freed by transaction t still belongs to the states before t. It is <em>pending</em> until no
+ * reader uses such a state, and only then becomes <em>free</em>. A run is a number of adjacent
+ * pages, a snapshot is a state that a reader uses, and the <em>stored list</em> is the copy of this
+ * list in the file.
  *
  * <p>For each allocated page, the list remembers which transaction allocated it. If a page was both
  * allocated and freed between two open snapshots, neither of them can see it. So it becomes free

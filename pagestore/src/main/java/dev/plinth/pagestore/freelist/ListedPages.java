@@ -9,10 +9,11 @@ import java.util.BitSet;
 import java.util.function.LongPredicate;
 
 /**
- * The stored list of free pages, as it is in the file. Each page has a fixed slot. The ids are not
- * sorted; the format allows that. A new page takes the slot of one that was removed. So a commit
- * changes only a few neighbouring slots, however long the list is. {@link #settle} reports which
- * pages of the list changed.
+ * Mirrors the list of free pages as it is stored in the file, so that {@link BitmapFreelist} can
+ * write only the parts that change. Each free page's id has a fixed slot in the list. The ids are
+ * not sorted; the format allows that. A new page takes the slot of one that was removed. So a
+ * commit changes only a few neighbouring slots, however long the list is. {@link #settle} reports
+ * which pages of the list changed.
  *
  * <p>Takes 8 bytes of heap for each listed page and 4 for each page of the file. Owned by the
  * writer.

@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A bucket with its nested buckets.
+ * A bucket's name and number of keys, with its nested buckets, for the offline tools.
  *
  * @param name {@code root} for the bucket that contains all others
  * @param keyCount number of keys that are not buckets

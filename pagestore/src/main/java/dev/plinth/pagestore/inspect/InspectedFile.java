@@ -25,7 +25,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The newest valid state of a page file, opened with a shared lock. Never writes. One thread.
+ * Gives the offline tools access to the newest valid state of a database file, under a shared lock.
+ * Never writes. One thread.
  *
  * <p>If a writer has locked the file, opening waits as the given {@link LockWait} says.
  */
@@ -116,7 +117,7 @@ public final class InspectedFile implements AutoCloseable {
      */
     public void check(CheckOptions options, Consumer<Finding> findings) {
         long[] free = loadedFreePages();
-        // Only now, so that the other methods can show a damaged page.
+        // Load the checksums only now. Before, the other methods can still show a damaged page.
         try {
             pageFile.savedSums().load(false);
         } catch (IOException e) {

@@ -14,9 +14,10 @@ import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 
 /**
- * Direct access to the pages of a file, without a lock and without interpreting states or trees.
- * Use it only for files that no one else has open. Page size and high water mark come from meta
- * page 0, even if that is outdated or has a wrong checksum. One thread.
+ * Gives the repair and dump tools direct access to the pages of a bbolt file, without a lock and
+ * without interpreting states or trees. Use it only for files that no one else has open. Page size
+ * and high water mark come from meta page 0, even if that is outdated or has a wrong checksum. One
+ * thread.
  *
  * <p>The exceptions' reasons are bbolt's texts.
  */

@@ -12,15 +12,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongPredicate;
 
-/** Checks pages for tools that must also show or copy damaged ones, and can only warn. */
+/**
+ * Compares database pages with their saved checksums, and returns warnings instead of throwing.
+ * This is for tools that must also show or copy damaged pages.
+ */
 public final class SavedChecksums {
     private static final int WARNINGS_MAX = 20;
 
     private SavedChecksums() {}
 
     /**
-     * Describes the wanted pages that do not have the checksum that is saved beside the file. Finds
-     * none if the file has no checksums, cannot be opened, or is being written.
+     * Describes the wanted pages that do not match the checksum that is saved beside the file.
+     * Finds none if the file has no checksums, cannot be opened, or is being written.
      */
     public static List<String> warnings(Disk disk, Path path, Clock clock, LongPredicate isWanted) {
         List<String> warnings = new ArrayList<>();

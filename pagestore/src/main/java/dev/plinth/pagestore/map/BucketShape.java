@@ -3,7 +3,10 @@ package dev.plinth.pagestore.map;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The shape of a top-level bucket and everything nested in it: page counts, level by level. */
+/**
+ * The figures that a {@link PageMap} shows for a top-level bucket and everything nested in it: its
+ * keys, and its pages level by level.
+ */
 final class BucketShape {
     private final byte[] name;
     private final List<Level> levels = new ArrayList<>();

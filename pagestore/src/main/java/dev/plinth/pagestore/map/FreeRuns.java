@@ -1,8 +1,8 @@
 package dev.plinth.pagestore.map;
 
 /**
- * How fragmented the free pages are. Adjacent free pages form a run, and this counts the runs by
- * length, in powers of two.
+ * Measures how fragmented a database file's free pages are, for a {@link PageMap}. Adjacent free
+ * pages form a run, and this counts the runs by length, in powers of two.
  */
 final class FreeRuns {
     private static final int CLASSES = 32;

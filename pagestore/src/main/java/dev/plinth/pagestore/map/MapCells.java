@@ -7,8 +7,8 @@ import java.util.Base64;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * The cells of the picture. A cell represents one page or, in a large file, several adjacent pages,
- * to limit the number of cells.
+ * Encodes a {@link PageMap} as the cells of the picture that {@link PageMapHtml} draws. A cell
+ * represents one page or, in a large file, several adjacent pages, to limit the number of cells.
  *
  * <pre>
  *  cell   0                      8       9        11

@@ -1,6 +1,9 @@
 package dev.plinth.pagestore.map;
 
-/** What a page is used for. The codes are those in the picture's data, starting at 0. */
+/**
+ * What a database page is used for, as a {@link PageMap} shows it. The codes are those in the
+ * picture's data, starting at 0.
+ */
 enum PageKind {
     /** Neither free nor part of a tree. */
     LOST(0),

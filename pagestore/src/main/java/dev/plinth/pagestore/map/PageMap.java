@@ -11,8 +11,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * For each page of a file: its kind, its bucket and its fill level. Needs four bytes of heap per
- * page.
+ * Records the kind, the bucket and the fill level of each page of a database file, so that {@link
+ * PageMapHtml} can draw them. Needs four bytes of heap per page.
  */
 public final class PageMap {
     /** Number of findings to keep; the rest is only counted. */

@@ -16,8 +16,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A single meta page, regardless of the other one. The header in front of its fields is ignored and
- * stays as it is.
+ * Reads and repairs one of the two meta pages of a bbolt file, regardless of the other one. The
+ * header in front of its fields is ignored and stays as it is.
  *
  * @param fields the stored fields, correct or not
  * @param validity whether the page is valid

@@ -13,8 +13,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Changes the pages of a file in place, so make a copy first ({@link FileCopy}). Each operation is
- * durable on return. The file is not locked. One thread.
+ * Repairs a damaged database file by hand. It changes the pages in place, so make a copy first
+ * ({@link FileCopy}). Each operation is durable on return. The file is not locked. One thread.
  *
  * <p>The operations are those of {@code bbolt surgery}, and the pages written are identical to
  * bbolt's.

@@ -1,6 +1,6 @@
 package dev.plinth.pagestore.surgery;
 
-/** An operation that is not possible as requested. Nothing was changed. */
+/** Reports that a repair of a database file is not possible as requested. Nothing was changed. */
 public final class SurgeryException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -18,7 +18,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The tree of one bucket, as one transaction sees it. In a read transaction, it consists only of
+ * The B+tree of one bucket, as one transaction sees it. In a read transaction, it consists only of
  * committed pages, and any thread may search it. In a write transaction, pages on the path to a
  * change are loaded into {@link PageNode}s, while the rest stays in the mapping. Only the
  * transaction's thread may then use the tree.

@@ -8,12 +8,13 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The elements, keys and values written in a transaction, in native memory, until the commit has
- * stored them. It is append-only within a transaction, and {@link #reset} keeps the chunks for the
- * next one. Owned by the writer.
+ * Holds the elements, keys and values that a write transaction has put, in native memory, until the
+ * commit has stored them. It is append-only within a transaction, and {@link #reset} keeps the
+ * chunks for the next one. Owned by the writer.
  *
- * <p>A negative long identifies a position in the arena. The sign distinguishes it from an offset
- * in the mapping, the next 31 bits are the chunk, and the low 32 bits are the offset in the chunk.
+ * <p>A <em>place</em> is a long that says where bytes are. A negative one is a position in the
+ * arena. The sign distinguishes it from an offset in the mapping, the next 31 bits are the chunk,
+ * and the low 32 bits are the offset in the chunk.
  */
 public final class ByteArena {
     private static final int FIRST_CHUNK_BYTES = 64 << 10;
@@ -33,11 +34,12 @@ public final class ByteArena {
 
     private record Chunk(Arena arena, MemorySegment segment) {}
 
+    /** Whether a place is in the arena, and not in the mapping. */
     static boolean contains(long place) {
         return place < 0;
     }
 
-    /** Reserves contiguous bytes; their content is undefined. */
+    /** Reserves contiguous bytes, and returns their place. Their content is undefined. */
     long reserve(long bytes) {
         if (current < 0 || used + bytes > segments[current].byteSize()) {
             nextChunk(bytes);

@@ -8,9 +8,10 @@ import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The search for a key that is about to change. It loads no node, because the commit writes every
- * loaded node, and the caller may find that there is nothing to change. It remembers its path
- * instead, so that {@link #load} needs no second search. A write transaction reuses one object.
+ * Searches a bucket's B+tree for a key that a write transaction is about to put or delete. It loads
+ * no page as a {@link PageNode}, because the commit writes every loaded node, and the caller may
+ * find that there is nothing to change. It remembers its path instead, so that {@link #load} needs
+ * no second search. A write transaction reuses one object.
  */
 final class Descent {
     private static final long NO_ELEMENT = -1;
@@ -36,7 +37,8 @@ final class Descent {
         lastNode = node;
         Pages pages = tree.pages;
         MemorySegment map = pages.map();
-        // As in TreeSearch: the branch element with the first key after the page, if it is known.
+        // The branch element with the first key after the page, if it is known. It is the upper
+        // bound for estimating the key's position.
         long upper = NO_ELEMENT;
         boolean estimates = KeyEstimate.suits(key, keyLength);
         float estimate = KeyEstimate.NONE;

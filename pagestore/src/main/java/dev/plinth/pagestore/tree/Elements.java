@@ -6,8 +6,9 @@ import dev.plinth.pagestore.format.LeafPage;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Reads and moves the elements of {@link LeafPage} and {@link BranchPage} as two longs. A commit
- * does this for every element of every changed page, and each access to a segment has its checks.
+ * Reads and copies the elements of {@link LeafPage} and {@link BranchPage}. It accesses an element
+ * as two longs instead of field by field, because each access to a memory segment costs bounds
+ * checks, and a commit handles every element of every changed page.
  */
 final class Elements {
     /** The size of an element, which is the same in leaves and branches. */

@@ -8,9 +8,10 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * Estimates where a key is in a page, from the two branch keys that enclose the page. It reads all
- * three as numbers and interpolates. That is nearly exact for counters, revisions and times, and
- * close for hashes and random ids.
+ * Estimates where a key is in a B+tree page, so that the search in that page can start near it. The
+ * estimate comes from the two branch keys that enclose the page. It reads all three as numbers and
+ * interpolates. That is nearly exact for counters, revisions and times, and close for hashes and
+ * random ids.
  */
 final class KeyEstimate {
     static final float NONE = -1;

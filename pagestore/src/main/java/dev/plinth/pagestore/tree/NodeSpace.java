@@ -11,14 +11,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Shared by all nodes of a write transaction: the committed pages, the new elements, and the
- * counters. A <em>place</em> is an offset in the mapping or a position in the {@link ByteArena}.
+ * The memory that all {@link PageNode}s of a write transaction share: the committed pages, and the
+ * elements that the transaction has added. It also has the transaction's counters. A <em>place</em>
+ * is an offset in the mapping or a position in the {@link ByteArena}.
  *
  * <p>A new element has the same form as one in a page, and its key and value follow it directly. So
  * a node reads and copies both kinds in the same way.
  */
 public final class NodeSpace {
-    /** Marks a new leaf element that has a reference to a source in place of its value. */
+    /**
+     * Marks a new leaf element that has a reference to a {@link ValueSource} in place of its value.
+     */
     private static final int IN_SOURCE_FLAG = 0x02;
 
     final Pages pages;

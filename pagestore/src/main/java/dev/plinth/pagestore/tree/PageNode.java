@@ -10,10 +10,12 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A page being modified. It is a list of places ({@link NodeSpace}), one for each element. The
- * elements stay where they are, with their keys and values: in the mapping if they are committed,
- * and in the transaction's {@link ByteArena} if they are new. So loading a page copies nothing, a
- * change only moves places, and {@link #write} copies each stretch of unchanged elements at once.
+ * A branch or leaf page that a write transaction is modifying, like bbolt's {@code node}. It is a
+ * list of <em>places</em>, one for each element. A place is a long that says where the element's
+ * bytes are ({@link NodeSpace}). The elements stay where they are, with their keys and values: in
+ * the mapping if they are committed, and in the transaction's {@link ByteArena} if they are new. So
+ * loading a page copies nothing, a change only moves places, and {@link #write} copies each stretch
+ * of unchanged elements at once.
  *
  * <p>The list is only made at the first change. Most branches never need it: their children move to
  * other pages but keep their first keys, so the commit copies the page and corrects these ids.
@@ -110,7 +112,7 @@ final class PageNode {
         return node;
     }
 
-    /** Prepares the node for a change. */
+    /** Makes the list of places, unless it exists. Every change needs it. */
     private void listElements() {
         if (isListed) {
             return;
@@ -145,7 +147,8 @@ final class PageNode {
     }
 
     /**
-     * Where the key is, directly followed by the value. Fetches a value from its source for that.
+     * The place of the key, which the value directly follows. A value that is still in its {@code
+     * ValueSource} is first copied into the arena.
      */
     long place(int index) {
         long element = element(index);
@@ -207,7 +210,7 @@ final class PageNode {
         return bytes >= (long) LARGE_PAGES * space.pages.pageSize();
     }
 
-    /** Whether this transaction has put such an element into the leaf. */
+    /** Whether this transaction has put a {@linkplain #isLarge large} element into the leaf. */
     boolean hasNewLargeValue() {
         return hasNewLargeValue;
     }

@@ -7,8 +7,8 @@ import java.lang.foreign.MemorySegment;
 import java.util.function.LongPredicate;
 
 /**
- * Moves or repacks a tree's pages without changing its content. For use within a write transaction,
- * on its thread.
+ * Moves or repacks a tree's pages without changing its content, for {@code OnlineShrink}. For use
+ * within a write transaction, on its thread.
  */
 public final class Rearrangement {
     private final BucketTree tree;

@@ -4,11 +4,12 @@ import dev.plinth.pagestore.error.DatabaseException;
 import java.util.List;
 
 /**
- * Merges nodes that became too small after deletions. The rules are bbolt's, so the same deletions
- * produce the same tree. A node is merged if it fills at most a quarter of a page (at the default
- * fill level) or has too few keys. It is merged with its left sibling, or with the right one if it
- * is the first child. The size of the result does not matter, because the spill splits it again if
- * necessary. An empty node is removed. A root branch with one child is replaced by that child.
+ * Merges B+tree nodes that became too small after deletions. The rules are bbolt's, so the same
+ * deletions produce the same tree. A node is merged if it fills at most a quarter of a page (at the
+ * default fill level) or has too few keys. It is merged with its left sibling, or with the right
+ * one if it is the first child. The size of the result does not matter, because {@link Spill}
+ * splits it again if necessary. An empty node is removed. A root branch with one child is replaced
+ * by that child.
  *
  * <p>We visit nodes in key order. bbolt iterates over a hash map, so if a transaction has several
  * deletions, the shape of its tree varies from run to run.
@@ -40,6 +41,7 @@ final class Rebalance {
         }
     }
 
+    /** Marks the node as balanced if it needs no merge. Returns whether that is so. */
     private boolean settleIfLargeEnough(PageNode node) {
         int keysMin = node.isLeaf() ? 1 : 2;
         if (node.serializedBytes() <= thresholdBytes || node.count() <= keysMin) {

@@ -6,10 +6,11 @@ import java.lang.foreign.MemorySegment;
 import java.util.Map;
 
 /**
- * Writes the changed nodes of a bucket to new pages: children before parents, left before right,
- * and nested buckets (sorted by name) before the bucket itself. {@link Split} divides each node
- * according to the fill level. Each piece gets its own run of pages, and the parent lists the
- * pieces instead of the old page. If the root is split, it gets a new root above it.
+ * Writes the changed nodes of a bucket to new pages during a commit, which bbolt calls spilling.
+ * The order is children before parents, left before right, and nested buckets (sorted by name)
+ * before the bucket itself. {@link Split} divides each node according to the fill level. Each piece
+ * gets its own run of pages, and the parent lists the pieces instead of the old page. If the root
+ * is split, it gets a new root above it.
  *
  * <p>Pages are allocated in the same order as in bbolt. So with the array freelist, the files are
  * identical, byte for byte.

@@ -4,7 +4,8 @@ import dev.plinth.pagestore.format.PageHeader;
 import java.util.Arrays;
 
 /**
- * Divides a node into pieces, each of which becomes a run of pages.
+ * Decides where a commit splits a B+tree node. Each piece becomes a page, with overflow pages if it
+ * needs them.
  *
  * <p>The basic rule is bbolt's. As long as the rest has more than four elements and at least a page
  * of bytes, split before the element that would exceed the fill level. Leave at least two elements

@@ -37,9 +37,9 @@ public final class TreeSearch {
     }
 
     /**
-     * Like the method above.
+     * Finds a key, and reports which leaf it has searched.
      *
-     * @param entered gets the offset of the leaf that has the key if any has
+     * @param entered gets the offset of that leaf, whether or not it has the key; may be null
      */
     public static long find(
             Pages pages, long offset, byte[] key, int keyLength, @Nullable LongConsumer entered) {
