@@ -1,6 +1,9 @@
 package dev.plinth.raft;
 
-/** How a candidate or pre-candidate handles messages. */
+/**
+ * Handles raft messages while the node is a candidate or pre-candidate: it counts the votes, and
+ * becomes a follower when it hears from a leader.
+ */
 final class CandidateSteps {
     private final Raft raft;
 
@@ -37,7 +40,8 @@ final class CandidateSteps {
     }
 
     /**
-     * Ignores responses that belong to the other phase: they are late.
+     * Counts a vote, and acts on the result once the election is decided. A pre-vote response
+     * during a real election is late and ignored, and so is the reverse.
      *
      * <p>A member's own vote arrives here once it is on stable storage ({@link Raft#send} holds it
      * back until then). Only then does the member become leader, even if the others already form a

@@ -5,7 +5,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The old form of a configuration change: a single member, without a joint configuration.
+ * The old form of a change of raft's membership, {@code raftpb.ConfChange}: a single member,
+ * without a joint configuration.
  *
  * @param id the application's id for the change, 0 if it has none
  * @param type what to do with the member

@@ -6,9 +6,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The new form of a configuration change: any number of members at once, through a joint
- * configuration if necessary. The empty change (automatic transition, no members) leaves a joint
- * configuration.
+ * The new form of a change of raft's membership, {@code raftpb.ConfChangeV2}: any number of members
+ * at once, through a joint configuration if necessary. The empty change (automatic transition, no
+ * members) leaves a joint configuration.
  *
  * @param transition how to move to the new configuration
  * @param changes applied in order

@@ -7,8 +7,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Computes the configuration after a change. It works on copies, so a rejected change has no
- * effect.
+ * Computes raft's configuration, which is its voters and learners, after a membership change. It
+ * works on copies, so a rejected change has no effect.
  *
  * <p>Two consecutive configurations always have overlapping quorums, because they differ by at most
  * one voter. A larger change takes two steps, with a joint configuration in between: there, the
@@ -236,8 +236,9 @@ final class ConfChanger {
     }
 
     /**
-     * Treats a new member as active, so that a quorum check right afterwards does not depose the
-     * leader. Its next index is at least 1, because it must be above the match index of 0.
+     * Creates the progress of a new member. The member counts as active, so that a quorum check
+     * right afterwards does not depose the leader. Its next index is at least 1, because it must be
+     * above the match index of 0.
      */
     private void track(long id, boolean learner) {
         Progress p =
@@ -266,7 +267,10 @@ final class ConfChanger {
         return p;
     }
 
-    /** In etcd's texts, Voters[0] is the incoming half and Voters[1] the outgoing one. */
+    /**
+     * Throws if the sets of members and their progress contradict each other. In etcd's texts,
+     * Voters[0] is the incoming half and Voters[1] the outgoing one.
+     */
     private void checkInvariants(boolean leavesAutomatically) throws Refused {
         checkTracked(incoming);
         checkTracked(outgoing);

@@ -5,7 +5,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The configuration as stored in snapshots and in the log's snapshot records.
+ * Raft's voters and learners ({@code raftpb.ConfState}), as stored in snapshots and in the log's
+ * snapshot records.
  *
  * @param voters the voters; in a joint configuration, those of the incoming half
  * @param learners members without a vote

@@ -4,7 +4,10 @@ import dev.plinth.raft.encoding.U64;
 import dev.plinth.raft.quorum.IdSet;
 import java.util.List;
 
-/** Asks for votes and gives them, in any role. {@link CandidateSteps} counts them. */
+/**
+ * Starts a raft node's election campaigns, and responds to the vote requests of other members, in
+ * any role. {@link CandidateSteps} counts the votes that a campaign receives.
+ */
 final class Elections {
     private final Raft raft;
 
@@ -12,6 +15,10 @@ final class Elections {
         this.raft = raft;
     }
 
+    /**
+     * Starts a campaign, unless this member leads, cannot become leader, or has unapplied
+     * membership changes. The name comes from etcd's {@code MsgHup}.
+     */
     void hup(CampaignKind campaign) {
         if (raft.role == Role.LEADER) {
             raft.out.debug("%x ignoring MsgHup because already leader", raft.id);
@@ -60,6 +67,7 @@ final class Elections {
         return false;
     }
 
+    /** Becomes a candidate or pre-candidate, and asks all voters for their votes. */
     void campaign(CampaignKind campaign) {
         boolean preVote = campaign == CampaignKind.PRE_ELECTION;
         if (preVote) {
@@ -71,8 +79,8 @@ final class Elections {
         long campaignTerm = preVote ? raft.term + 1 : raft.term;
         raft.config.metrics().campaignStarted(campaignTerm, preVote);
         // With asynchronous storage writes, the requests leave before the newest entries are
-        // stored. A crash could remove these, and a vote from before it would then count for a
-        // shorter log.
+        // stored. So they claim only the stored part of the log. Otherwise, a crash could remove
+        // entries on which a voter has based its vote.
         long claimed =
                 raft.config.asyncStorageWrites() ? raft.log.storedIndex() : raft.log.lastIndex();
         long claimedTerm = raft.log.lastTerm(claimed);
@@ -123,10 +131,11 @@ final class Elections {
     /**
      * Whether the candidate's log has everything that may be committed.
      *
-     * <p>The change that left the candidate as the only voter was committed by two voters. So the
-     * candidate has stored it and all entries before it, and nothing was committed without it
-     * since. A removed member therefore votes for it whatever its log contains. Otherwise, an entry
-     * that only the removed member has would keep the other from ever leading.
+     * <p>Usually, that means that its log is at least as up to date as ours. There is one
+     * exception: this member was removed, and the candidate is the only voter left. That removal
+     * needed both voters, so the candidate has stored it and all entries before it, and nothing was
+     * committed without the candidate since. Without the exception, an entry that only the removed
+     * member has would keep the candidate from ever leading.
      */
     private boolean isComplete(Message candidate) {
         IdSet voters = raft.tracker.config().voters().ids();

@@ -7,7 +7,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A log entry. Immutable; everyone who uses it shares the same bytes.
+ * An entry of the raft log ({@code raftpb.Entry}). Immutable; everyone who uses it shares the same
+ * bytes.
  *
  * <p>It remembers which fields are <em>present</em>, because that affects the encoding: etcd up to
  * 3.6 writes a type of zero, 3.7 omits it, and a follower must store what it received. A decoded

@@ -5,10 +5,11 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * A growing sequence of entries that can be truncated at both ends. It consists of arrays with
- * {@value #CHUNK} slots. Each slot is written once and never overwritten, so views of a chunk never
- * change. Truncating in the middle of a chunk copies the rest to a new chunk, so removed entries
- * stay in memory only as long as someone has a view of them.
+ * Holds the recent raft entries of a {@link MemoryStorage}, as a growing sequence that can be
+ * truncated at both ends. It consists of arrays with {@value #CHUNK} slots. Each slot is written
+ * once and never overwritten, so views of a chunk never change. Truncating in the middle of a chunk
+ * copies the rest to a new chunk, so removed entries stay in memory only as long as someone has a
+ * view of them.
  *
  * <p>Needs little more than a reference (4 bytes) per entry, and copies no entries while growing. A
  * slice that spans several chunks copies the references. Positions count from the first remaining
@@ -86,6 +87,7 @@ final class EntryChunks {
         count = kept;
     }
 
+    /** Removes the first {@code dropped} entries. */
     void drop(int dropped) {
         for (int i = 0; i < dropped; i++) {
             bytes -= get(i).encodedSize();

@@ -7,9 +7,9 @@ import java.util.Objects;
 import java.util.RandomAccess;
 
 /**
- * A view of a range in an array of entries. The owner may add entries after the range but never
- * changes the range itself. So the view is effectively immutable, and returning a part of a log
- * costs one small object.
+ * A list of raft entries that is a view of a range in an array, with helpers for the sizes of such
+ * lists. The owner may add entries after the range but never changes the range itself. So the view
+ * is effectively immutable, and returning a part of a log costs one small object.
  */
 final class EntryList extends AbstractList<Entry> implements RandomAccess {
     private final Entry[] array;

@@ -12,30 +12,38 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads that a follower or learner confirms itself, in one round trip.
+ * Lets a follower or learner confirm its own linearizable reads, in one round trip instead of the
+ * two that the leader's ReadIndex takes. This is a part of {@link RaftConfig#oneRoundTrip}.
  *
- * <p>It asks the leader for its commit index and its declaration ({@link LeaderShortcuts}). If the
- * two of them are not a majority, it asks the other voters at the same time. A majority that is
- * still in the term proves that no later leader existed when the read began. The read is complete
- * once this member knows that all is committed that a follower may have committed by then.
+ * <p>The follower asks the leader for its commit index and its <em>declaration</em>, which is the
+ * index up to which followers may commit by themselves ({@link LeaderShortcuts}). If the follower
+ * and the leader are not a majority, it asks the other voters at the same time. A majority that is
+ * still in the term proves that no later leader existed when the read began. Another follower may
+ * already have committed more than the leader. So the read is only complete once this member knows
+ * that all such entries are committed.
  *
- * <p>That can take long if voters do not respond, or if this member is behind. The leader hears
- * from all voters and commits without this one, so a read that takes long is passed to it as well.
+ * <p>That can take long if voters do not respond, or if this member is behind. So a slow read is
+ * also passed to the leader, which hears from all voters and can commit without this member.
  */
 final class FollowerReads {
     /** A read that has seen this many ticks has waited for at least one whole tick. */
     private static final int PATIENCE_TICKS = 2;
 
+    /** A read that waits for its confirmation. */
     static final class Read {
         final Message request;
 
-        /** The leader responds only if these are its voters too. */
+        /**
+         * This member's voters when the read began. The leader helps only if it has the same ones.
+         */
         final JointConfig voters;
 
-        /** What the members that have responded had stored. */
+        /** For each member that has responded, the index up to which it had stored the log. */
         final Map<Long, Long> stored = new HashMap<>();
 
+        /** Whether the leader has been asked to confirm this read in the ordinary way too. */
         @Nullable Message fromLeader;
+
         boolean isLeaderConfirming;
         int ticks;
 
@@ -53,7 +61,10 @@ final class FollowerReads {
                     == VoteResult.WON;
         }
 
-        /** A voter that has not responded may have stored everything. */
+        /**
+         * The highest index that a follower may have committed when the read began. A voter that
+         * has not responded counts as having stored everything.
+         */
         long mayBeCommitted() {
             return voters.committedIndex(id -> stored.getOrDefault(id, Majority.INFINITY));
         }
@@ -103,6 +114,7 @@ final class FollowerReads {
         return true;
     }
 
+    /** Records the response of the leader or another voter to a read. */
     void responded(Notice notice, Message m) {
         for (Read read : waiting) {
             if (read.context().equals(m.context())) {
@@ -121,6 +133,7 @@ final class FollowerReads {
         }
     }
 
+    /** Turns each read that is now confirmed into a {@link ReadState}, and forgets it. */
     void complete() {
         if (!waiting.isEmpty()) {
             waiting.removeIf(this::completes);

@@ -5,21 +5,28 @@ import dev.plinth.raft.quorum.IdSet;
 import java.util.function.LongUnaryOperator;
 
 /**
- * A follower's part of {@link RaftConfig#oneRoundTrip}: it commits an entry when the leader has
- * declared it ({@link LeaderShortcuts}) and a majority has stored it. {@link FollowerReads} has the
- * reads.
+ * Lets a follower commit entries without waiting for the leader's commit index, which is its part
+ * of {@link RaftConfig#oneRoundTrip}. The leader <em>declares</em> how much of its log it has
+ * stored ({@link LeaderShortcuts}). The follower commits a declared entry as soon as it knows that
+ * a majority has stored it. {@link FollowerReads} handles the reads, and {@link Notice} lists the
+ * messages.
  *
  * <p>The leader commits by the same rule, with the same configuration. So a follower only finds out
- * sooner what the leader would find out. All that it has heard is forgotten with the term.
+ * sooner what the leader would find out. When the term changes, the follower forgets everything
+ * that it has heard.
  */
 final class FollowerShortcuts {
     private final Raft raft;
     private final FollowerReads reads;
     private final LongUnaryOperator storedBy = this::storedBy;
 
+    /** Whether the leader of this term has offered the shortcuts in a heartbeat. */
     private boolean isOffered;
 
-    /** The bits of the leader's last {@link Notice#OFFER}. */
+    /**
+     * The voters that take part, from the leader's last {@link Notice#OFFER}: one bit each, in the
+     * order of their ids.
+     */
     private long takingPart;
 
     /** Whether that offer said that a voter does not keep up. */
@@ -27,7 +34,7 @@ final class FollowerShortcuts {
 
     private boolean takesTermProposals;
 
-    /** The leader's highest declaration. */
+    /** The highest index that the leader has declared. */
     private long declared;
 
     private long declaredBy;
@@ -35,7 +42,7 @@ final class FollowerShortcuts {
     /** The entry that this member must have applied before it may use that declaration. */
     private long settledSince;
 
-    /** What the other followers were last told. */
+    /** The stored index that this member has last reported to the other followers. */
     private long announced;
 
     FollowerShortcuts(Raft raft) {
@@ -101,7 +108,10 @@ final class FollowerShortcuts {
         return Notice.ACCEPTANCE.to(heartbeat.from()).index(storedInTerm());
     }
 
-    /** Handles a notice that stands alone. */
+    /**
+     * Handles a declaration, a report of a stored index, or a question about a read. These notices
+     * have no meaning in etcd's protocol.
+     */
     void step(Notice notice, Message m) {
         Progress sender = raft.progressOf(m.from());
         if (!isOfThisTerm(m) || raft.role == Role.LEADER || sender == null) {
@@ -124,15 +134,19 @@ final class FollowerShortcuts {
         advance();
     }
 
-    /** An index says nothing about this log if it belongs to another leader's. */
+    /**
+     * Whether a notice is from the current term. An index from another term belongs to another
+     * leader's log, and says nothing about this one.
+     */
     boolean isOfThisTerm(Message m) {
         return m.term() == raft.term;
     }
 
     /**
-     * How much of the present leader's log this member has stored. A log that ends in the leader's
-     * term is a prefix of the leader's. The term must be stored too: a torn write can leave entries
-     * without it, and after another crash, an older leader could replace them.
+     * The index up to which this member has stored the present leader's log; 0 if that is not
+     * certain. A log that ends in the leader's term is a prefix of the leader's. The term must be
+     * stored too: a torn write can leave entries without it, and after another crash, an older
+     * leader could replace them.
      */
     long storedInTerm() {
         long stored = raft.log.storedIndex();
@@ -151,6 +165,7 @@ final class FollowerShortcuts {
         }
     }
 
+    /** Whether this member and the leader alone are a majority of the voters. */
     boolean isMajorityWithLeader() {
         return voters().size() <= 3 && voters().contains(raft.id);
     }
@@ -179,6 +194,10 @@ final class FollowerShortcuts {
         reads.complete();
     }
 
+    /**
+     * Whether this member has applied all configuration changes that the leader had when it made
+     * its declaration.
+     */
     boolean hasLeadersConfiguration() {
         return U64.ge(raft.log.applied(), settledSince);
     }
@@ -187,6 +206,7 @@ final class FollowerShortcuts {
         return raft.tracker.config().voters().committedIndex(storedBy);
     }
 
+    /** The index up to which a member is known to have stored the leader's log. */
     long storedBy(long id) {
         if (id == declaredBy) {
             return declared;

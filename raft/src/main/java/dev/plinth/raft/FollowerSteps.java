@@ -3,7 +3,10 @@ package dev.plinth.raft;
 import dev.plinth.raft.encoding.U64;
 import java.util.List;
 
-/** How a follower handles messages, including the leader's entries and snapshots. */
+/**
+ * Handles raft messages while the node is a follower: it takes the leader's entries, heartbeats and
+ * snapshots, and forwards requests to the leader.
+ */
 final class FollowerSteps {
     private final Raft raft;
 

@@ -1,8 +1,8 @@
 package dev.plinth.raft;
 
 /**
- * Receives an encoded message in pieces, so that a transport can write headers and shared payloads
- * with a single gathering write.
+ * Receives an encoded raft {@link Message} in pieces, so that a transport can write headers and
+ * shared payloads with a single gathering write.
  */
 public interface GatherSink {
     /** Receives bytes that will be overwritten after the call, so copy them immediately. */

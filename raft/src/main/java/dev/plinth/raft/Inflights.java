@@ -4,8 +4,9 @@ import dev.plinth.raft.encoding.U64;
 import java.util.Arrays;
 
 /**
- * The unanswered appends to one member: a ring buffer of last index and payload size, which grows
- * up to its limit. The byte limit is soft: the append that exceeds it is still sent.
+ * Limits the appends that a raft leader has sent to one member and that are still unanswered. It
+ * keeps the last index and the payload size of each in a ring buffer, which grows up to the limit.
+ * The byte limit is soft: the append that exceeds it is still sent.
  */
 final class Inflights {
     private static final int CAPACITY_INITIAL = 8;

@@ -8,7 +8,9 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 
 /**
- * The leader's part of {@link RaftConfig#oneRoundTrip}.
+ * The leader's part of {@link RaftConfig#oneRoundTrip}, the <em>shortcuts</em> with which followers
+ * commit entries and confirm reads by themselves. {@link FollowerShortcuts} is the other part, and
+ * {@link Notice} lists the messages.
  *
  * <p>The leader <em>declares</em> how much of its log it has stored. A follower may commit a
  * declared entry as soon as it knows that a majority has stored it, which can be before the leader
@@ -22,7 +24,10 @@ import java.util.Deque;
  * entries that are not committed yet.
  */
 final class LeaderShortcuts {
-    /** Beyond this, the oldest read is dropped. Its sender has long asked again. */
+    /**
+     * How many reads may wait for a commit. Beyond this, the oldest is dropped, whose sender has
+     * long since asked again.
+     */
     private static final int HELD_MAX = 1024;
 
     private final Raft raft;
@@ -31,9 +36,13 @@ final class LeaderShortcuts {
     /** Reads whose term is confirmed, and that wait for a commit. */
     private final Deque<ReadOnly.Pending> held = new ArrayDeque<>();
 
+    /** The highest index that this leader has declared. */
     private long declared;
 
-    /** No entry after this one changes the configuration, up to the declared one. */
+    /**
+     * No entry after this index and up to {@link #declared} changes the configuration. A follower
+     * must have applied it before it uses the declaration.
+     */
     private long settledSince;
 
     LeaderShortcuts(Raft raft) {
@@ -70,7 +79,10 @@ final class LeaderShortcuts {
         return raft.tracker.config().voters();
     }
 
-    /** Whether this leader is a voter of the only configuration that can count at present. */
+    /**
+     * Whether the configuration is stable: no change is pending, it is not joint, and this leader
+     * is a voter that has committed an entry in its term.
+     */
     boolean isSettled() {
         return U64.le(raft.pendingConfIndex, raft.log.applied())
                 && !voters().isJoint()
@@ -134,8 +146,9 @@ final class LeaderShortcuts {
     }
 
     /**
-     * Whether a member reaches the commit index without being told. In larger clusters it would
-     * depend on other followers, which it may not hear.
+     * Whether a member finds the commit index by itself, so that the leader need not send it. That
+     * is only certain if the member and the leader are a majority. In larger clusters, it depends
+     * on other followers, which it may not hear.
      */
     boolean commitsByItself(Progress progress) {
         return progress.takesShortcuts()
@@ -151,8 +164,8 @@ final class LeaderShortcuts {
     // ---------------------------------------------------------------- reads
 
     /**
-     * Responds at once to a follower that confirms its read itself, if it counts with this leader's
-     * configuration. Returns whether the request needs nothing else.
+     * Responds at once to a follower that confirms its read itself, if that follower has the same
+     * term and configuration as this leader. Returns whether the request needs nothing else.
      */
     boolean helpsToConfirm(Message request) {
         Notice notice = Notice.of(request);
@@ -171,9 +184,10 @@ final class LeaderShortcuts {
     }
 
     /**
-     * Notes whether a member takes part. It may have been restarted as another program.
+     * Notes whether a member takes part in the shortcuts. Each response decides that anew, because
+     * the member may have been restarted as an etcd or with other options.
      *
-     * @param position the last read that had arrived when the heartbeat left
+     * @param position the number of the last read that had arrived when the heartbeat left
      */
     void stepHeartbeatResponse(Message m, Progress progress, long position) {
         boolean accepts = Notice.of(m) == Notice.ACCEPTANCE;
@@ -194,6 +208,7 @@ final class LeaderShortcuts {
         }
     }
 
+    /** Responds to the waiting reads for which enough is committed now, in their order. */
     void releaseHeld() {
         while (!held.isEmpty() && tryToRespond(held.getFirst())) {
             held.removeFirst();
@@ -211,8 +226,8 @@ final class LeaderShortcuts {
     }
 
     /**
-     * The most that a majority can have stored when the read began. A voter that has not reported
-     * since then may have stored everything.
+     * The highest index that a majority can have stored when the read began. A voter that has not
+     * reported since then may have stored everything.
      */
     private long mayBeCommitted(ReadOnly.Pending read) {
         return voters().committedIndex(id -> {

@@ -9,7 +9,10 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** How a leader handles messages: proposals, replication, reads and leader transfers. */
+/**
+ * Handles raft messages while the node is the leader: proposals, replication, reads and leader
+ * transfers.
+ */
 final class LeaderSteps {
     private final Raft raft;
 
@@ -367,7 +370,10 @@ final class LeaderSteps {
         }
     }
 
-    /** The member may have different entries after its match index, and must not commit those. */
+    /**
+     * The commit index to put into a heartbeat. It is at most the member's match index, because the
+     * member may have different entries after that, and must not commit those.
+     */
     long heartbeatCommit(Progress progress) {
         return U64.min(progress.match(), raft.log.committed());
     }
@@ -394,7 +400,10 @@ final class LeaderSteps {
         maybeSendAppend(m.from(), progress, true);
     }
 
-    /** Counts what this leader has stored in its term. */
+    /**
+     * Counts the entries that this leader has stored itself, like an acknowledgement from a
+     * follower.
+     */
     void storedOwn(long index) {
         Progress own = raft.progressOf(raft.id);
         if (own != null) {
@@ -549,10 +558,11 @@ final class LeaderSteps {
     // ---------------------------------------------------------------- reads
 
     /**
-     * Defers reads until this leader has committed an entry in its own term, because it may not
-     * know yet what earlier leaders committed. This applies to a single voter too: after a restart,
-     * the commit index on its disk may be outdated. etcd responds to a single voter's reads
-     * immediately, possibly with a state from before the restart.
+     * Handles a request for a read index. Defers it until this leader has committed an entry in its
+     * own term, because it may not know yet what earlier leaders committed. This applies to a
+     * single voter too: after a restart, the commit index on its disk may be outdated. etcd
+     * responds to a single voter's reads immediately, possibly with a state from before the
+     * restart.
      */
     private void readIndex(Message m) {
         if (!hasCommittedInTerm()) {
@@ -578,6 +588,11 @@ final class LeaderSteps {
         return raft.log.termOrZero(raft.log.committed()) == raft.term;
     }
 
+    /**
+     * Starts a round of heartbeats that confirms a read, or responds at once with lease-based
+     * reads. A request of this leader with {@code reject} set comes from {@link
+     * RawNode#confirmLeadership}, and need not wait for declared entries.
+     */
     private void confirmRead(Message m) {
         if (raft.config.readOnlyOption() == ReadOnlyOption.LEASE_BASED) {
             respondToRead(m, raft.log.committed());

@@ -5,9 +5,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores the log in memory. A member uses it for the recent part of the log, in addition to its
- * files; tests use it as the only storage. Thread-safe, because the log writer appends while the
- * node reads.
+ * Stores the raft log in memory. A member uses it for the recent part of the log, in addition to
+ * its files; tests use it as the only storage. Thread-safe, because the log writer appends while
+ * the node reads.
  *
  * <p>Appending writes one array slot per entry. Growing and compacting copy nothing (see {@link
  * EntryChunks}). Older entries can be {@linkplain #pack packed}.
@@ -218,8 +218,8 @@ public final class MemoryStorage implements RaftStorage {
 
     /**
      * Stores the entries up to an index in a form that costs the garbage collector nothing, but is
-     * slower to read. Meant for applied entries, which only a slow follower asks for. No method
-     * returns anything different afterwards, and none waits while this copies.
+     * slower to read. Meant for applied entries, which only a slow follower asks for. Packing does
+     * not change what the log contains, and other threads can use the log while this method copies.
      */
     public void pack(long index) {
         synchronized (packing) {

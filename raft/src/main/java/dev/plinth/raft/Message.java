@@ -4,9 +4,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A message between members, or between a node and its own workers. Immutable; entries and bytes
- * are shared, never copied. The {@link #type()} determines which fields are used; the others are
- * zero.
+ * A raft message ({@code raftpb.Message}) between members, or between a node and its own workers.
+ * Immutable; entries and bytes are shared, never copied. The {@link #type()} determines which
+ * fields are used; the others are zero.
  */
 public final class Message {
     private final MessageType type;

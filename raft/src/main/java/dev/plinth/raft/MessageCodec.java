@@ -165,7 +165,10 @@ final class MessageCodec {
         return decode(in, array, Message.of(MessageType.HUP), depth);
     }
 
-    /** Fills an empty builder. */
+    /**
+     * Decodes a message with a builder that must be clear. {@code depth} is 0, except for responses
+     * nested in another message.
+     */
     static Message decode(WireReader in, byte[] array, Message.Builder m, int depth)
             throws RaftDecodeException {
         if (depth > NESTING_MAX) {

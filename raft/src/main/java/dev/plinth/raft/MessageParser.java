@@ -1,8 +1,8 @@
 package dev.plinth.raft;
 
 /**
- * Decodes one message after another from the same array, and makes no other objects than those
- * messages. Not thread-safe.
+ * Decodes one raft message after another from the same array. Unlike {@link Message#decode}, it
+ * reuses its reader and builder, so it allocates only the messages themselves. Not thread-safe.
  */
 public final class MessageParser {
     private final byte[] array;

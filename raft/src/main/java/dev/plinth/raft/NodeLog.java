@@ -1,8 +1,9 @@
 package dev.plinth.raft;
 
 /**
- * Formats the node's log lines. The node logs when its state changes or it rejects something, but
- * never during normal replication, so boxing the arguments does not matter.
+ * Formats a raft node's diagnostic log lines, and passes them to its {@link RaftLogger}. The node
+ * logs when its state changes or it rejects something, but never during normal replication, so
+ * boxing the arguments does not matter.
  *
  * <p>Formats: {@code %d} is an unsigned number, {@code %x} an id in hexadecimal, {@code %s}
  * anything else. The lines must look like etcd's, which has unsigned numbers everywhere; {@link

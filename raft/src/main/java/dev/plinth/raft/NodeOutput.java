@@ -4,9 +4,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The work of a node with {@link RaftConfig#asyncStorageWrites}, piece by piece instead of as a
- * {@link Ready}. The rules are the same, but the node and its workers exchange no responses and
- * share no lists of messages, so a small batch makes only a few objects.
+ * Tells the application what a raft node needs it to store, send and apply. It replaces {@link
+ * Ready} for a node with {@link RaftConfig#asyncStorageWrites}, and hands out the work piece by
+ * piece. The rules are the same as for a Ready, but the node and its workers exchange no responses
+ * and share no lists of messages, so a small batch makes only a few objects.
  *
  * <p>While {@link RawNode#hasReady}, call all methods named {@code take...}, in their order here,
  * and give the node no input in between. Only for the thread that owns the node. What is returned
@@ -109,7 +110,10 @@ public final class NodeOutput {
         return takenHardState;
     }
 
-    /** The entries to apply, which are stored here. Call {@link #applied} afterwards. */
+    /**
+     * The committed entries to apply. This member has already stored them. Call {@link #applied}
+     * afterwards.
+     */
     public List<Entry> takeCommitted() {
         List<Entry> entries = raft.log.nextCommitted(false);
         if (!entries.isEmpty()) {

@@ -4,9 +4,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reports each state change to the tracer, if there is one, so that a run can be checked against
- * the TLA+ model of raft. The model has no pre-votes, so we do not report them. It treats
- * heartbeats as appends without entries.
+ * Reports each state change of a raft node to its {@link RaftTracer}, if there is one, so that a
+ * run can be checked against the TLA+ model of raft. The model has no pre-votes, so we do not
+ * report them. It treats heartbeats as appends without entries.
  */
 final class NodeTracing {
     private final Raft raft;
@@ -61,7 +61,10 @@ final class NodeTracing {
         emit(TraceEvent.Name.CHANGE_CONF, null, change);
     }
 
-    /** Configuration changes have their own event. */
+    /**
+     * Reports each normal entry that the leader appends. Configuration changes have their own
+     * event.
+     */
     void replicated(List<Entry> entries) {
         if (tracer == null) {
             return;

@@ -1,12 +1,14 @@
 package dev.plinth.raft;
 
 /**
- * What a message means to members that use {@link RaftConfig#oneRoundTrip}.
+ * The additional meaning that a raft message can have between members that use the shortcuts of
+ * {@link RaftConfig#oneRoundTrip}. With them, followers commit entries and confirm reads by
+ * themselves. Each constant says how it uses the message's fields.
  *
  * <p>The shortcuts add no message type. They set {@link Message#rejectHint}, which etcd's protocol
- * uses only in rejected appends, to one of these numbers. What has no ordinary counterpart travels
- * as a heartbeat response, which every follower and candidate of etcd ignores. So a notice is
- * harmless even if its receiver was replaced by an etcd a moment ago.
+ * uses only in rejected appends, to one of these numbers. A notice that does not belong to an
+ * ordinary message travels as a heartbeat response, which every follower and candidate of etcd
+ * ignores. So a notice is harmless even if its receiver was replaced by an etcd a moment ago.
  */
 enum Notice {
     /** An ordinary message. */
@@ -61,12 +63,14 @@ enum Notice {
         this.number = number;
     }
 
+    /** The notice that a message carries; {@link #NONE} for an ordinary message. */
     static Notice of(Message m) {
         long number = m.rejectHint();
         Notice notice = number > 0 && number < VALUES.length ? VALUES[(int) number] : NONE;
         return notice.carrier() == m.type() ? notice : NONE;
     }
 
+    /** The type of the messages that carry this notice. */
     private MessageType carrier() {
         return switch (this) {
             case OFFER -> MessageType.HEARTBEAT;
@@ -80,11 +84,12 @@ enum Notice {
         return this == LEADER_STORED || this == STORED || this == QUESTION;
     }
 
+    /** Begins a message with this notice to a member. */
     Message.Builder to(long member) {
         return to(member, Message.of(carrier()));
     }
 
-    /** The same in a builder that is clear. */
+    /** Begins a message with this notice to a member, reusing a builder that is clear. */
     Message.Builder to(long member, Message.Builder builder) {
         return builder.type(carrier()).rejectHint(number).to(member);
     }

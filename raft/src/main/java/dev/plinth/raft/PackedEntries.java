@@ -6,7 +6,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A sequence of encoded entries, one after the other in blocks that are used again and again.
+ * Holds the older raft entries of a {@link MemoryStorage} in encoded form, one after the other in
+ * byte arrays (blocks) that are reused.
  *
  * <p>As objects, thousands of entries would be copied by every young collection, and end up as
  * garbage in the old generation. Here the collector has nothing to do with them. In return, reading
@@ -57,7 +58,10 @@ final class PackedEntries {
         return (firstSlot + position) & (ends.length - 1);
     }
 
-    /** Returns a copy that stays valid when its block is used again. */
+    /**
+     * Decodes an entry from a copy of its bytes, so that it stays valid when its block is used
+     * again.
+     */
     Entry get(int position) {
         byte[] encoded = new byte[size(position)];
         long from = start(position);
@@ -82,7 +86,10 @@ final class PackedEntries {
         return (int) offset & (BLOCK_BYTES - 1);
     }
 
-    /** Sets aside the room for entries at the end. There must be no other room in use. */
+    /**
+     * Sets aside space at the end for these entries. The caller fills it, and then passes it to
+     * {@link #add}. Only one such room may be in use at a time.
+     */
     Room reserve(List<Entry> entries) {
         int first = blockOf(end);
         byte[] @Nullable [] targets =
@@ -173,6 +180,7 @@ final class PackedEntries {
         count = kept;
     }
 
+    /** Removes the first {@code dropped} entries. */
     void drop(int dropped) {
         long newBegin = start(dropped);
         List<byte[]> freed = blocks.subList(0, blockOf(newBegin));

@@ -3,8 +3,8 @@ package dev.plinth.raft;
 import dev.plinth.raft.encoding.U64;
 
 /**
- * What a leader knows about one member, which determines what it sends next. Always {@code match <
- * next}.
+ * What a raft leader knows about one member's log, which determines what it sends next. Always
+ * {@code match < next}.
  *
  * <p>In {@link ReplicationState#PROBE}, only one append is in flight. In {@link
  * ReplicationState#REPLICATE}, {@code next} runs ahead of the responses as far as the window (the
@@ -38,13 +38,22 @@ final class Progress {
     /** Whether the member has accepted the leader's offer of the shortcuts. */
     private boolean acceptsShortcuts;
 
-    /** The last declaration that the member was sent; see {@link LeaderShortcuts}. */
+    /**
+     * The last index up to which the member was told that it may commit by itself; see {@link
+     * LeaderShortcuts}.
+     */
     private long sentDeclared;
 
-    /** The most that the member says it has stored in this term. Followers keep this too. */
+    /**
+     * The highest index that the member has reported as stored in this term, for the shortcuts.
+     * Followers track this for each other too.
+     */
     private long reported;
 
-    /** The leader's reads up to this number began before that report. */
+    /**
+     * The member has reported after the leader's reads up to this number ({@link ReadOnly}) had
+     * begun.
+     */
     private long reportedPosition;
 
     /** Heartbeat intervals that have begun since the member's last response. */
@@ -53,7 +62,7 @@ final class Progress {
     /** Payload that the member has acknowledged in this heartbeat interval. */
     private long bytesStored;
 
-    /** The same for the interval before. */
+    /** Payload that the member has acknowledged in the previous heartbeat interval. */
     private long bytesStoredBefore;
 
     private boolean learner;
@@ -174,7 +183,10 @@ final class Progress {
         pendingSnapshot = 0;
     }
 
-    /** Continues after the snapshot if one was delivered, otherwise after the last known match. */
+    /**
+     * Switches to probing. The next append follows the snapshot if one was delivered, and otherwise
+     * the last known match.
+     */
     void becomeProbe() {
         if (state == ReplicationState.SNAPSHOT) {
             long pending = pendingSnapshot;

@@ -4,7 +4,10 @@ import dev.plinth.raft.encoding.U64;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** The known members, sorted by id (unsigned). Uses two arrays, because there are only a few. */
+/**
+ * Maps the id of each raft member to its {@link Progress}, sorted by id (unsigned). It uses two
+ * arrays, because there are only a few members.
+ */
 final class ProgressMap {
     private long[] ids;
     private Progress[] progress;

@@ -1,7 +1,7 @@
 package dev.plinth.raft;
 
 /**
- * What a leader knows about one member.
+ * What a raft leader knows about one member's log, as reported in a {@link Status}.
  *
  * @param match highest index known to be stored there
  * @param next index of the next entry to send

@@ -7,8 +7,8 @@ import java.util.Map;
 import java.util.function.LongUnaryOperator;
 
 /**
- * The active configuration, what the leader knows about each member, and the votes in the current
- * election.
+ * Holds a raft node's active configuration, what the leader knows about each member, and the votes
+ * in the current election.
  */
 final class ProgressTracker {
     private final Map<Long, Boolean> votes = new HashMap<>();

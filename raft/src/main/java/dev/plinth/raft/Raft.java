@@ -7,10 +7,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of a node and everything that does not depend on its role: terms, role changes and
- * sending. {@link Elections} has the votes, and {@link Reconfiguration} the configuration. {@link
- * FollowerSteps}, {@link CandidateSteps} and {@link LeaderSteps} define how each role handles
- * messages.
+ * The state machine behind a {@link RawNode}. It has the node's state and everything that does not
+ * depend on its role: terms, role changes and sending. {@link Elections} has the votes, and {@link
+ * Reconfiguration} the configuration. {@link FollowerSteps}, {@link CandidateSteps} and {@link
+ * LeaderSteps} define how each role handles messages.
  *
  * <p>Messages in which this node makes a promise (votes and acknowledgements, including those to
  * itself) are collected separately. They may only be sent after everything appended before them is
@@ -135,7 +135,7 @@ final class Raft {
         return softState;
     }
 
-    /** Like {@link #softState}. */
+    /** The term, vote and commit index. Returns the same object until one of them changes. */
     HardState hardState() {
         long commit = log.committed();
         if (hardState.term() != term || hardState.vote() != vote || hardState.commit() != commit) {
@@ -494,6 +494,10 @@ final class Raft {
         }
     }
 
+    /**
+     * Handles the report that a write to the log is on stable storage. The message has the term of
+     * that write, and its last entry or its snapshot.
+     */
     void stored(Message m) {
         if (m.index() != 0) {
             log.stableTo(m.index(), m.logTerm());

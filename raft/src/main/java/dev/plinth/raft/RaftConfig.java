@@ -4,7 +4,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings of a node. Time is in ticks and sizes are in bytes, with {@link #NO_LIMIT} for
+ * The settings of a raft node. Time is in ticks and sizes are in bytes, with {@link #NO_LIMIT} for
  * unlimited.
  *
  * @param id this node's id; must not be 0 or the id of a local worker

@@ -1,8 +1,8 @@
 package dev.plinth.raft;
 
 /**
- * The node rejected a call and is unchanged. This happens often while there is no leader, so there
- * is no stack trace.
+ * A raft node rejected a call and is unchanged. This happens often while there is no leader, so
+ * there is no stack trace.
  */
 public final class RaftException extends Exception {
     private static final long serialVersionUID = 1L;

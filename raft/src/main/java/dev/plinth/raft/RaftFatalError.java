@@ -1,8 +1,8 @@
 package dev.plinth.raft;
 
 /**
- * The node cannot continue: its log contradicts the protocol, or the application violated the API
- * contract. The node's state is now undefined, so the member must stop.
+ * A raft node cannot continue: its log contradicts the protocol, or the application violated the
+ * API contract. The node's state is now undefined, so the member must stop.
  */
 public final class RaftFatalError extends Error {
     private static final long serialVersionUID = 1L;

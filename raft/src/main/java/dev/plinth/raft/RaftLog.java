@@ -5,8 +5,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The complete log: the stored entries, followed by the unstable ones, which the storage has not
- * confirmed yet. Tracks how much is committed, returned for applying, and applied.
+ * A node's complete raft log: the stored entries, followed by the unstable ones, which the storage
+ * has not confirmed yet. Tracks how much is committed, returned for applying, and applied.
  *
  * <p>Always: {@code applied <= applying <= committed <= lastIndex}.
  */
@@ -69,7 +69,10 @@ final class RaftLog {
         return lastTerm(lastIndex());
     }
 
-    /** The term of one of the last entries, which the log cannot have dropped yet. */
+    /**
+     * The term of an entry so close to the end that it cannot have been compacted. Its absence is a
+     * fatal error.
+     */
     long lastTerm(long index) {
         try {
             return term(index);

@@ -1,6 +1,6 @@
 package dev.plinth.raft;
 
-/** Receives the node's log lines, on the node's thread. */
+/** Receives a raft node's diagnostic log lines, on the node's thread. */
 public interface RaftLogger {
     /** Severity, lowest first. */
     enum Level {

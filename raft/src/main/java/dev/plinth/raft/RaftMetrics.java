@@ -1,6 +1,9 @@
 package dev.plinth.raft;
 
-/** Counts events. Called on the node's thread, so an implementation must be quick. */
+/**
+ * Receives a raft node's events, so that the application can count them. Called on the node's
+ * thread, so an implementation must be quick.
+ */
 public interface RaftMetrics {
     /** Ignores everything. */
     RaftMetrics NONE = new RaftMetrics() {};

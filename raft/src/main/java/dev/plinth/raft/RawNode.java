@@ -342,7 +342,7 @@ public final class RawNode {
     /**
      * Asks a majority whether this node still leads. The response is a {@link ReadState} whose
      * index means nothing. Unlike {@link #readIndex}, this never waits for another member's disk.
-     * On a follower, it is the same as that.
+     * On a follower, it does the same as {@code readIndex}.
      */
     public void confirmLeadership(Bytes context) {
         Message.Builder request = readRequest(context);
@@ -366,8 +366,8 @@ public final class RawNode {
     // ---------------------------------------------------------------- output
 
     /**
-     * Replaces {@link #ready} for good, by a form that makes fewer objects. Call this after {@link
-     * #bootstrap}, if at all.
+     * Switches this node permanently from {@link #ready} to a {@link NodeOutput}, which hands out
+     * the same work with fewer objects. Call this after {@link #bootstrap}, if at all.
      *
      * @throws IllegalStateException without {@link RaftConfig#asyncStorageWrites}, or with a
      *     tracer, whose model needs the messages that this leaves out

@@ -7,10 +7,10 @@ import java.util.List;
 import java.util.function.LongUnaryOperator;
 
 /**
- * Linearizable reads that wait until the leader has confirmed its leadership. Reads are numbered in
- * order of arrival. Each heartbeat carries the number of the last read, and members return it. Once
- * a quorum has returned a number, all reads up to it are confirmed. Numbers never repeat within a
- * term, so an old response cannot confirm a newer read.
+ * Tracks the linearizable reads that wait until a raft leader has confirmed its leadership
+ * (ReadIndex). Reads are numbered in order of arrival. Each heartbeat carries the number of the
+ * last read, and members return it. Once a quorum has returned a number, all reads up to it are
+ * confirmed. Numbers never repeat within a term, so an old response cannot confirm a newer read.
  */
 final class ReadOnly {
     /**

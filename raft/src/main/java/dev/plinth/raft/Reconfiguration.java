@@ -2,7 +2,10 @@ package dev.plinth.raft;
 
 import dev.plinth.raft.encoding.U64;
 
-/** Switches a node to another configuration: a stored one, a snapshot's, or a changed one. */
+/**
+ * Switches a raft node to another set of voters and learners: the stored one at a start, the one in
+ * a leader's snapshot, or the result of a committed membership change.
+ */
 final class Reconfiguration {
     private final Raft raft;
 

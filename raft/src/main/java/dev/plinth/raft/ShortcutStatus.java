@@ -1,6 +1,9 @@
 package dev.plinth.raft;
 
-/** Whether a node uses the shortcuts of {@link RaftConfig#oneRoundTrip}, or why it does not. */
+/**
+ * Whether a node uses the shortcuts of {@link RaftConfig#oneRoundTrip}, or why it does not. With
+ * them, followers commit entries and confirm reads by themselves.
+ */
 public enum ShortcutStatus {
     /** Commits and reads take the shortcuts. */
     IN_USE,

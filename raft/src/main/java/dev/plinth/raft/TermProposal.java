@@ -3,7 +3,9 @@ package dev.plinth.raft;
 import java.util.List;
 
 /**
- * A forwarded proposal that may enter the log only in the term in which it was sent.
+ * Marks and recognises forwarded raft proposals that may enter the log only in the term in which
+ * they were sent. Once a later term has committed an entry without such a proposal, its sender
+ * knows that it is lost, and can safely propose it again.
  *
  * <p>It is a {@link MessageType#PROP} with a term and a mark. On the wire it has the type of a
  * heartbeat response, like a {@link Notice}, because release 0.4.0 ignores the term of a proposal.
@@ -24,13 +26,16 @@ final class TermProposal {
         return m.type() == MessageType.PROP && m.rejectHint() == MARK;
     }
 
-    /** The type to write for any message. */
+    /**
+     * The type with which to encode a message: a heartbeat response for a term proposal, and
+     * otherwise its own type.
+     */
     static MessageType typeOnWire(Message m) {
         boolean isMarked = m.type() == MessageType.PROP && m.rejectHint() == MARK;
         return isMarked ? MessageType.HEARTBEAT_RESP : m.type();
     }
 
-    /** The type of any message that was read. */
+    /** The real type of a decoded message. This undoes {@link #typeOnWire}. */
     static MessageType typeOf(MessageType onWire, Message.Builder m) {
         boolean isMarked = onWire == MessageType.HEARTBEAT_RESP && m.rejectHint() == MARK;
         return isMarked ? MessageType.PROP : onWire;

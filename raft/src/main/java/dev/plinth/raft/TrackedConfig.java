@@ -4,7 +4,7 @@ import dev.plinth.raft.quorum.IdSet;
 import dev.plinth.raft.quorum.JointConfig;
 
 /**
- * The active configuration.
+ * The voters and learners that a raft node currently uses. {@link ConfState} is the stored form.
  *
  * @param voters one majority, or two during a joint configuration
  * @param learners members without a vote; never voters of either half

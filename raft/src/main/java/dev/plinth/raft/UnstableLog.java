@@ -5,7 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of the log that storage has not confirmed yet: the entries from {@code offset} on,
+ * The part of the raft log that storage has not confirmed yet: the entries from {@code offset} on,
  * possibly preceded by a snapshot. A prefix of it may already have been returned for storing ("in
  * progress"). The offset may be lower than the end of the stored log; the next append then
  * overwrites the end of the stored log.
@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * truncating creates a new array, so existing views never change. Stored entries stay in their
  * slots, and so in memory, until the array is replaced. One with more than {@link #CAPACITY_KEPT}
  * slots is replaced as soon as less than half of it is in use. Any array is replaced once its
- * stored entries have more than {@link #STORED_BYTES_KEPT} bytes, and more than a copy would move.
+ * stored entries have more than {@link #STORED_BYTES_KEPT} bytes, unless copying the references to
+ * the other entries would move even more bytes.
  */
 final class UnstableLog {
     private static final int CAPACITY_KEPT = 64;

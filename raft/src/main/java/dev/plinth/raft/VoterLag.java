@@ -4,11 +4,12 @@ import dev.plinth.raft.encoding.U64;
 import java.util.Arrays;
 
 /**
- * Tells a leader whether every voter keeps up with its log. It counts heartbeats, not time.
+ * Tells a raft leader whether every voter keeps up with its log, so that it may let followers
+ * commit by themselves ({@link RaftConfig#oneRoundTrip}). It counts heartbeats, not time.
  *
  * <p>A follower that commits an entry early may die before the leader hears of it. Reads must then
  * wait until the remaining voters have stored that entry, and any majority can be the one that
- * remains. So {@link LeaderShortcuts} only declares entries that all voters will soon have.
+ * remains. So {@link LeaderShortcuts} allows that only for entries that all voters will soon have.
  */
 final class VoterLag {
     /** A voter may be silent, or lack an entry, for this many whole heartbeat intervals. */

@@ -1,6 +1,9 @@
 package dev.plinth.raft.encoding;
 
-/** Comparison of unsigned 64-bit numbers. */
+/**
+ * Compares and formats longs as unsigned numbers, because raft's ids, terms and indexes are Go's
+ * {@code uint64}.
+ */
 public final class U64 {
     private U64() {}
 

@@ -12,7 +12,10 @@ public final class Wire {
 
     private Wire() {}
 
-    /** Each byte holds 7 bits: the number of significant bits (at least 1) / 7, rounded up. */
+    /**
+     * The size of a varint in bytes. Each byte holds 7 of the value's significant bits, of which
+     * there is at least one.
+     */
     public static int varintSize(long value) {
         return (70 - Long.numberOfLeadingZeros(value | 1)) / 7;
     }

@@ -4,8 +4,8 @@ import java.util.function.LongFunction;
 import java.util.function.LongUnaryOperator;
 
 /**
- * The voters. Normally this is one majority. During a change from one configuration to another,
- * there are two, and both must agree.
+ * The voters of a raft group. Normally they are one set, whose majority decides. During a joint
+ * configuration there are two sets, called halves, and the majorities of both must agree.
  *
  * @param incoming the new voters
  * @param outgoing the old voters; empty unless the configuration is joint
