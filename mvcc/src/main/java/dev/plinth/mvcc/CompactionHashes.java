@@ -6,8 +6,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Hashes computed during compactions, which members compare with each other. Keeps the ten with the
- * highest revisions, only in memory.
+ * Remembers the HashKV values that compactions have computed, which members compare with each other
+ * to find corruption. Keeps the ten with the highest revisions, only in memory.
  */
 final class CompactionHashes {
     private static final int COUNT_MAX = 10;

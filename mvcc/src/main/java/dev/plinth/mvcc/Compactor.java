@@ -28,9 +28,9 @@ import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Deletes history after a compaction was accepted. Handles one compaction at a time, in small
- * steps, so that it never blocks the apply thread for longer than one step. One background thread
- * drives it.
+ * Deletes the outdated revisions of keys after {@link KeyValueStore#compact} has accepted a
+ * compaction. Handles one compaction at a time, in small steps, so that it never blocks the apply
+ * thread for longer than one step. One background thread drives it.
  *
  * <p>A compaction first goes through the index, a few leaves at a time with the apply lock held,
  * and removes outdated revisions. Then it goes through the key bucket, with one page-store
@@ -55,7 +55,10 @@ public final class Compactor {
      */
     private static final int ENTRIES_PER_STEP_MAX = 250;
 
-    /** The same for large values, which a step hashes and may have to move. */
+    /**
+     * A step also ends after this many bytes of values, because it hashes them and may have to move
+     * them.
+     */
     private static final int BYTES_PER_STEP_MAX = 1 << 20;
 
     /** Is told about each compaction, on the compactor's thread. It must return quickly. */
@@ -72,6 +75,7 @@ public final class Compactor {
         default void finished(HashResult hash, boolean isHashKept) {}
     }
 
+    /** One accepted compaction, and how far it has come. */
     private static final class Job {
         private final long revision;
 
@@ -97,7 +101,7 @@ public final class Compactor {
         /** Whether the compacted index still has revisions up to {@link #revision}. */
         private boolean keepsAnything;
 
-        /** Whether something may already be deleted, so that no response can delay the rest. */
+        /** Whether the deletion has begun. From then on, no {@link HeldRevision} can delay it. */
         private boolean hasBegun;
 
         /** The first damaged page that the scan has met. */
@@ -269,6 +273,7 @@ public final class Compactor {
         }
     }
 
+    /** Whether a compaction is part of the way through the index, which must not be saved then. */
     private boolean isInIndex() {
         synchronized (jobs) {
             Job job = jobs.peek();

@@ -52,7 +52,10 @@ public final class HeldRevision implements AutoCloseable {
         return old == null ? store.read(revision) : store.readReplaced(old, revision);
     }
 
-    /** The store is about to switch to another state, which lacks this revision. */
+    /**
+     * Pins the old state and reads from it from now on, because a leader's snapshot that lacks this
+     * revision is about to replace it.
+     */
     synchronized void keep(PublishedState old) {
         if (!isOver && replaced == null) {
             replaced = old;

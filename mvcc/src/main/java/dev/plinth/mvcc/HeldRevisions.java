@@ -6,7 +6,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The revisions that responses in progress still read.
+ * Tracks the {@linkplain HeldRevision revisions} that responses in progress still read, and makes
+ * compactions wait for them.
  *
  * <p>An accepted compaction immediately rejects new reads below its revision. But it deletes
  * nothing while an older response is still being sent. No new response can start below that
@@ -100,7 +101,10 @@ final class HeldRevisions {
         return true;
     }
 
-    /** The store is about to switch to a state in which history below a revision is incomplete. */
+    /**
+     * Call this before the store switches to a leader's snapshot, whose history is incomplete below
+     * {@code newDeletedBelow}. The holds below that revision keep the old state.
+     */
     synchronized void replace(PublishedState old, long newDeletedBelow) {
         for (HeldRevision one : held.keySet()) {
             if (one.revision() < newDeletedBelow) {

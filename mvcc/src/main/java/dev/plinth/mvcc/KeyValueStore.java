@@ -32,10 +32,11 @@ import org.jspecify.annotations.Nullable;
  * #compactor()} belongs to a background thread. Any thread may call the other methods.
  *
  * <p>The newest state is a single immutable object, {@code published}, which a write transaction
- * replaces when it ends. A reader pins an epoch and loads that object. It then finds keys in the
- * index as of that moment, and their values in the write buffer or the page store ({@link Backend}
- * explains the order of the loads). A compaction first increases {@code compactRevision}. Readers
- * load that last, so they never look for data that is being deleted.
+ * replaces when it ends. A reader pins an epoch, which keeps the memory and pages that it can see
+ * from being reused, and loads that object. It then finds keys in the index as of that moment, and
+ * their values in the write buffer or the page store ({@link Backend} explains the order of the
+ * loads). A compaction first increases {@code compactRevision}. Readers load that last, so they
+ * never look for data that is being deleted.
  */
 public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     private static final long CLOSE_WAIT_SECONDS = 10;
@@ -292,7 +293,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
      * so do not call it on the apply thread.
      *
      * @param limit how many prefixes to name at most
-     * @throws MvccException compacted, if a compaction has waited minutes for the scan
+     * @throws MvccException compacted, if the scan takes so long that a compaction stops waiting
+     *     for it
      */
     public Usage usage(PrefixLevels levels, int limit) {
         return StoreUsage.of(this, levels, limit);

@@ -21,13 +21,14 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes HashKV by scanning the key bucket.
+ * Computes etcd's HashKV, the checksum of all revisions up to a given one, by scanning the key
+ * bucket.
  *
  * <p>An entry at or below the compaction revision only counts if it is still the state of its key
  * at the hashed revision. We ask the index about each such entry instead of collecting them in a
- * set first. The responses only change with a compaction, not with later writes. So we pin the
- * index for a thousand entries at a time, and restart the scan if a compaction was accepted in the
- * meantime.
+ * set first. The index's answers only change with a compaction, not with later writes. So we pin
+ * the index for a thousand entries at a time, and restart the scan if a compaction was accepted in
+ * the meantime.
  */
 final class KvHasher {
     private static final int ENTRIES_PER_PIN = 1000;
@@ -149,8 +150,8 @@ final class KvHasher {
             if (kept == null) {
                 // If a compaction keeps nothing, etcd hashes everything that it has not deleted
                 // yet. We must ignore data that is still to be deleted: members delete at different
-                // times, and compare their hashes. The response is the same during the whole scan,
-                // and may take a visit to all keys.
+                // times, and compare their hashes. The answer is the same during the whole scan,
+                // and finding it may visit all keys, so we keep it.
                 kept =
                         new NewestRevisions(
                                 KeyIndex.keepsAnything(index, root, at) ? at : compacted);

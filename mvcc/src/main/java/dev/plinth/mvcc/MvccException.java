@@ -1,7 +1,8 @@
 package dev.plinth.mvcc;
 
 /**
- * The name in release 0.1.0.
+ * The deprecated name of the exception with which the store rejects a request. The new exception
+ * extends it, so that catch clauses written for release 0.1.0 still work.
  *
  * @deprecated use {@link dev.plinth.mvcc.error.MvccException}
  */
@@ -28,7 +29,10 @@ public abstract sealed class MvccException extends RuntimeException
         super(message, null, false, false);
     }
 
-    /** The build renames this to {@code reason}; see {@code OldMethods}. */
+    /**
+     * The method {@code reason()} of release 0.1.0. Java cannot overload by return type, so the
+     * build renames this method to {@code reason}; see {@code OldMethods}.
+     */
     Reason old$reason() {
         return Reason.valueOf(((dev.plinth.mvcc.error.MvccException) this).reason().name());
     }

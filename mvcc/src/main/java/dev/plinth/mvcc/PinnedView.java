@@ -7,8 +7,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A view of one published state. It pins that state's epoch until it is closed, so nothing that it
- * reads is reused.
+ * The {@link ReadView} that {@link KeyValueStore#read} returns: it reads one published state of the
+ * store. It pins that state's epoch ({@link Epochs}) until it is closed, so no memory or page that
+ * it reads is reused.
  */
 final class PinnedView implements ReadView {
     private static final int CLOSED = -1;
@@ -16,7 +17,7 @@ final class PinnedView implements ReadView {
     private final KeyValueStore store;
     private final Epochs epochs;
 
-    /** For unpinning the epoch; {@link #CLOSED} after that. */
+    /** The handle for unpinning the epoch; {@link #CLOSED} after that. */
     private final AtomicInteger ticket;
 
     private final RangeReader reader;
@@ -105,7 +106,10 @@ final class PinnedView implements ReadView {
         }
     }
 
-    /** A store that closes waits only so long for a view, and then frees the index under it. */
+    /**
+     * Turns an access to freed memory into "database not open" if the store is closed. A closing
+     * store waits only a limited time for its views, and then frees the index.
+     */
     private RuntimeException explained(IllegalStateException fault) {
         return store.isClosed() ? new DatabaseException.NotOpen() : fault;
     }

@@ -7,7 +7,10 @@ import dev.plinth.mvcc.quota.LiveKeys;
 import dev.plinth.pagestore.UsedPages;
 import org.jspecify.annotations.Nullable;
 
-/** The live keys at a view's newest revision. Reuses internal objects: one thread. */
+/**
+ * Gives prefix quotas the keys that exist at a view's newest revision, with their sizes and values.
+ * Reuses internal objects: one thread.
+ */
 final class PresentKeys implements LiveKeys {
     private final IndexReader index;
     private final ValueLocator values;

@@ -4,7 +4,8 @@ import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.mvcc.index.KeyIndex;
 
 /**
- * The newest state that readers may see.
+ * The newest state of a {@link KeyValueStore} that readers may see. Each write transaction
+ * publishes a new one.
  *
  * @param backend the database; a leader's snapshot replaces it together with the index
  * @param index the index, which keeps its older versions while readers use them

@@ -124,7 +124,7 @@ public record RangeQuery(
         return limit > 0 && limit < Integer.MAX_VALUE ? (int) limit + 1 : 0;
     }
 
-    /** Whether the first keys that pass the filter are the wanted ones. */
+    /** Whether the scan can stop once it has {@link #wanted} keys that pass the filter. */
     boolean stopsEarly() {
         return isDefaultOrder() && (target == SortTarget.KEY || filter.isNone());
     }

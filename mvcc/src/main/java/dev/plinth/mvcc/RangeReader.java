@@ -38,7 +38,10 @@ final class RangeReader {
         return read(query, Long.MAX_VALUE, root, current, compacted, true);
     }
 
-    /** See {@link ReadView#rangeWithin}. */
+    /**
+     * Runs a query. Returns null if it would have to hold more than {@code copiedBytesMax} of
+     * keys-only pairs, which are copies on the heap.
+     */
     @Nullable RangeResult rangeWithin(
             RangeQuery query, long copiedBytesMax, int root, long current, long compacted) {
         RangeResult result = read(query, copiedBytesMax, root, current, compacted, true);
@@ -185,7 +188,10 @@ final class RangeReader {
             }
         }
 
-        /** Sorting is stable, so equal entries stay in key order, as if all were sorted at once. */
+        /**
+         * Drops the collected entries that the limit will cut off anyway. Sorting is stable, so
+         * equal entries stay in key order, as if all were sorted at once.
+         */
         private void dropSurplus() {
             if (query.target() == SortTarget.KEY) {
                 result.keepLast(wanted);

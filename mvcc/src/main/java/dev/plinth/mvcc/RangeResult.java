@@ -161,7 +161,10 @@ public final class RangeResult {
         size++;
     }
 
-    /** Adds an entry without its pair. Until {@link #locate}, its length is its sub-revision. */
+    /**
+     * Adds an entry without its pair. Until {@link #locate} finds the pair, the entry's slot in
+     * {@link #lengths} holds its sub-revision.
+     */
     void addUnlocated(KeyState state) {
         add(state, MemorySegment.NULL, 0, state.sub);
     }
@@ -285,7 +288,10 @@ public final class RangeResult {
         numbers[b] = number;
     }
 
-    /** Removes the value from each pair. Ends with the copy that exceeds the given size. */
+    /**
+     * Replaces each pair by a copy without its value. Once the copies exceed {@code
+     * copiedBytesMax}, it drops the remaining entries and marks the result as cut short.
+     */
     void clearValues(long copiedBytesMax) {
         long copiedBytes = 0;
         for (int i = 0; i < size; i++) {

@@ -37,15 +37,16 @@ public sealed interface ReadView extends AutoCloseable permits PinnedView, Write
     RangeResult piece(RangeQuery query);
 
     /**
-     * Like {@link #range}, but limits the pairs without values, which are copies on the heap.
+     * Like {@link #range}, but limits the heap for a keys-only query. Its pairs are copies on the
+     * heap, while complete pairs stay where they are stored.
      *
-     * @param copiedBytesMax their encoded size, which the last one may exceed
+     * @param copiedBytesMax the encoded size of these copies, which the last one may exceed
      * @return null if the query has to hold more of them at a time
      */
     @Nullable RangeResult rangeWithin(RangeQuery query, long copiedBytesMax);
 
     /**
-     * Like {@link #piece}, but ends with the pair without a value that exceeds {@code
+     * Like {@link #piece}, but a keys-only query ends once its copied pairs exceed {@code
      * copiedBytesMax}. {@link RangeResult#more} tells whether others follow. Only for queries in
      * key order.
      */

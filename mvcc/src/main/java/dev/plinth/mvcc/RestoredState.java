@@ -21,8 +21,8 @@ import java.util.Objects;
 import java.util.TreeMap;
 
 /**
- * The store's state as read from a database. A single pass over the key bucket builds the index, or
- * brings the saved one up to date.
+ * The state of a {@link KeyValueStore} as read from its database, at a start or after a leader's
+ * snapshot. A single pass over the key bucket builds the index, or brings the saved one up to date.
  *
  * @param compactRevision revision of the last accepted compaction; -1 if there was none. History
  *     below it may be incomplete, whether or not the compaction finished
@@ -77,6 +77,7 @@ record RestoredState(
         return root;
     }
 
+    /** Builds the index from all entries of the key bucket. Returns the last revision. */
     private static long build(
             Backend backend, KeyIndex index, StoreOptions options, Map<byte[], Long> leases) {
         try (ReadTransaction read = backend.flushedRead();
@@ -100,6 +101,9 @@ record RestoredState(
         }
     }
 
+    /**
+     * Adds the entries after {@code savedRevision} to a loaded index. Returns the last revision.
+     */
     private static long replay(
             Backend backend, KeyIndex index, long savedRevision, Map<byte[], Long> leases) {
         long[] count = {0};
@@ -132,7 +136,8 @@ record RestoredState(
             Revisions receiver,
             Map<byte[], Long> leases) {
         Bucket bucket = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
-        // Not closed: clients will need the newest revisions first.
+        // The scan is not closed, so that its last pages stay cached: clients will need the newest
+        // revisions first.
         Cursor cursor = new Scan().cursor(bucket);
         ByteView key = new ByteView();
         ByteView value = new ByteView();

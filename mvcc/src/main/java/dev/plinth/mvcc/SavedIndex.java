@@ -16,11 +16,13 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the key index and the leases' keys in {@code db.index.N}, so that a start only reads the
- * revisions since the last save. One thread at a time.
+ * Saves the key index and the leases' keys in the {@link SideFile} {@code db.index.N}, and loads
+ * them again, so that a start only reads the revisions since the last save. One thread at a time.
  *
- * <p>A save goes through the keys in steps, and appends the pieces that have changed. Each step
- * reads the newest index like any reader, so writes never wait for it. The pieces are therefore of
+ * <p>A save goes through the keys in steps, and appends the <em>pieces</em> that have changed. A
+ * piece is a range of keys with their revisions. The save ends with the list of all pieces, and
+ * then stores the file's <em>mark</em>, a hash that identifies it, in the database. Each step reads
+ * the newest index like any reader, so writes never wait for it. The pieces are therefore of
  * different ages. Three rules make them fit the database:
  *
  * <ul>
@@ -34,10 +36,16 @@ final class SavedIndex implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.mvcc");
     private static final byte[] LOWEST = {};
 
-    /** With the usual unit of 64 MiB, a piece has 128 KiB. */
+    /**
+     * Sizes here follow from {@link IndexSupport#unitBytes}. With its usual 64 MiB, a piece has 128
+     * KiB.
+     */
     private static final int PIECES_PER_UNIT = 512;
 
-    /** A start replays at most about this many units, or as much as the index has. */
+    /**
+     * A save is due before a start would have to replay more than this many units, or than the size
+     * of the saved index if that is larger.
+     */
     private static final int UNITS_MAX = 4;
 
     private final Backend backend;
@@ -226,8 +234,8 @@ final class SavedIndex implements AutoCloseable {
                     next = lowOf(++at);
                     return;
                 }
-                // A changed neighbour joins in. Otherwise each piece that grows would leave a
-                // splinter.
+                // If the next piece has changed too, write both together. Otherwise, each piece
+                // that grows would leave a tiny piece behind.
                 byte[] high = lowOf(isUnchanged(at + 1, writer) ? at + 1 : at + 2);
                 Lessor lessor = store.lessor();
                 byte[] rest =
@@ -272,7 +280,8 @@ final class SavedIndex implements AutoCloseable {
             append(list, list.length);
             support.setMark(file.seal());
             if (old.isEmpty()) {
-                // The durable state refers to the other file until then.
+                // The other file can only be deleted after a checkpoint, because the durable state
+                // refers to it until then.
                 backend.forceCommit();
                 file.removeUnused();
             }

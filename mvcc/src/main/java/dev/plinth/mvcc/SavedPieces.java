@@ -7,7 +7,8 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * The list of the pieces that make up a saved index. It is the last record of each save.
+ * The list of the pieces that make up a {@link SavedIndex}. Each piece is a range of keys with
+ * their revisions. The list is the last record of each save.
  *
  * <pre>
  *   u64 revision, then for each piece: u64 position, u32 bytes, u32 keys, u32 length of its lowest key, that key
@@ -28,7 +29,8 @@ record SavedPieces(long revision, List<Piece> pieces, long bytes) {
      *
      * @param low its lowest key; empty for the first piece, and if it is too long
      * @param bytes size of its record; 0 if it has no keys, and so no record
-     * @param stamp the index's stamp when it was written or loaded
+     * @param stamp the index's publication number when the piece was written or loaded. Nodes that
+     *     have changed since have a higher one
      */
     record Piece(byte[] low, long position, int bytes, int keys, long stamp) {}
 

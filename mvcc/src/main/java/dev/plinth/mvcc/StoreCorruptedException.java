@@ -1,7 +1,8 @@
 package dev.plinth.mvcc;
 
 /**
- * The name in release 0.1.0.
+ * The deprecated name of the exception for a database with invalid content. The new exception
+ * extends it, so that catch clauses written for release 0.1.0 still work.
  *
  * @deprecated use {@link dev.plinth.mvcc.error.StoreCorruptedException}
  */

@@ -18,7 +18,10 @@ import java.util.Objects;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Reads changes in order of revision, first from the page store, then from the write buffer. */
+/**
+ * Reads past changes for watchers that have fallen behind. It reads them in order of revision,
+ * first from the page store, then from the write buffer.
+ */
 final class StoreHistory implements History {
     private final KeyValueStore store;
 
@@ -168,7 +171,10 @@ final class StoreHistory implements History {
             return true;
         }
 
-        /** Like {@link #readStore}. */
+        /**
+         * Reads on in the write buffer. Returns false if it stopped early, because we have read
+         * enough.
+         */
         private boolean readBuffer(long from, RevisionSegment[] segments) {
             for (RevisionSegment segment : segments) {
                 int end = segment.entriesUpTo(current);
@@ -188,7 +194,10 @@ final class StoreHistory implements History {
             return true;
         }
 
-        /** Whether we have read enough and {@code main} starts a new revision, or too much. */
+        /**
+         * Whether to stop before a change of revision {@code main}: either the current revision is
+         * too large, or we have read enough and {@code main} starts a new one.
+         */
         private boolean isFull(long main) {
             if (isTooLarge()) {
                 return true;

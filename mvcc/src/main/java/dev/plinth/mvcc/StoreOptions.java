@@ -5,7 +5,7 @@ import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Settings of a store.
+ * Settings of a {@link KeyValueStore}.
  *
  * @param compactionBatchLimit number of entries that a compaction scans in a batch
  * @param compactionPauseNanos how long it pauses for each batch

@@ -17,9 +17,9 @@ import dev.plinth.pagestore.Scan;
 import java.util.Objects;
 
 /**
- * Measures the prefixes of a running store. It scans the key bucket, and asks the index whether
- * each entry is its key's value at the measured revision. That revision is held, so writes and
- * compactions go on meanwhile. One thread.
+ * Measures how much space the live keys and the history of a running store take, per key prefix. It
+ * scans the key bucket, and asks the index whether each entry is its key's value at the measured
+ * revision. That revision is held, so writes and compactions go on meanwhile. One thread.
  */
 final class StoreUsage {
     private static final int ENTRIES_PER_VIEW = 1000;
@@ -63,6 +63,7 @@ final class StoreUsage {
         }
     }
 
+    /** Adds all entries of the key bucket up to the held revision to the tally. */
     private void all(UsageTally tally) {
         boolean more = cursor.first();
         while (more) {

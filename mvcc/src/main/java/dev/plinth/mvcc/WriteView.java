@@ -18,9 +18,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A write transaction. Only the apply thread may use it. All its changes have the same main
- * revision, {@code beginRevision() + 1}, and sub-revisions in the order of the calls. A transaction
- * without changes creates no revision.
+ * A write transaction of the {@link KeyValueStore}. Only the apply thread may use it. All its
+ * changes have the same main revision, {@code beginRevision() + 1}, and sub-revisions in the order
+ * of the calls. A transaction without changes creates no revision.
  *
  * <p>Reads through this view see the changes made so far. At {@link #end}, all changes become
  * visible to others and go to the watchers, as one step. There is no rollback, so the caller must
@@ -222,7 +222,8 @@ public final class WriteView implements ReadView {
      * Deletes all live keys in an interval, in key order. Each gets a tombstone with its own
      * sub-revision and is detached from its lease.
      *
-     * @param end as in {@link RangeQuery}
+     * @param end null for only {@code key}; empty for all keys from {@code key} on; otherwise the
+     *     first key after the interval
      * @return number of deleted keys
      */
     public long deleteRange(byte[] key, byte @Nullable [] end) {
@@ -308,7 +309,8 @@ public final class WriteView implements ReadView {
             lessor.detach(old, key);
         }
         if (lease != 0) {
-            // A key may name a lease that is long gone, and a put may keep that name.
+            // A stored key may name a lease that no longer exists, and a put may keep that lease
+            // ID. Unlike attach, this call ignores such a lease.
             lessor.attachRestored(lease, key);
         }
     }

@@ -29,7 +29,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * etcd's database file with a write buffer in front.
+ * Stores etcd's buckets in the database file, with a write buffer in front, like etcd's own {@code
+ * backend}.
  *
  * <p>The apply thread's changes are visible immediately. They reach the page store in batches (a
  * <em>flush</em>) and become durable at a <em>checkpoint</em>. Both happen on the committer's
@@ -110,7 +111,10 @@ public final class Backend implements AutoCloseable {
         return Options.etcd().withDurability(Durability.AT_CHECKPOINT);
     }
 
-    /** The build renames this to {@code databaseOptions}; see {@code OldMethods}. */
+    /**
+     * The method {@code databaseOptions()} of release 0.1.0. Java cannot overload by return type,
+     * so the build renames this method to that name; see {@code OldMethods}.
+     */
     @SuppressWarnings("deprecation")
     static dev.plinth.pagestore.Options old$databaseOptions() {
         return dev.plinth.pagestore.Options.of(databaseOptions());
@@ -205,7 +209,10 @@ public final class Backend implements AutoCloseable {
         return BACKLOG_LIMIT * options.flushBytes();
     }
 
-    /** Sets another such size. It is asked before each entry. */
+    /**
+     * Sets the size of the write buffer at which the apply thread flushes. {@code bytes} is called
+     * before each entry.
+     */
     public void limitBuffer(LongSupplier bytes) {
         bufferBytesMax = bytes;
     }
@@ -447,7 +454,7 @@ public final class Backend implements AutoCloseable {
         return revisions;
     }
 
-    /** For the store. */
+    /** What the store needs to save its key index beside this database. */
     public IndexSupport indexSupport() {
         return indexSupport;
     }
@@ -463,7 +470,7 @@ public final class Backend implements AutoCloseable {
     }
 
     /**
-     * See {@link Database#hasOldCaller}.
+     * Whether the database was opened with the options of release 0.1.0.
      *
      * @deprecated only for the store
      */

@@ -3,7 +3,10 @@ package dev.plinth.mvcc.backend;
 import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
-/** Sees what is written to a {@link Backend}, for a copy of it. Called with the apply lock held. */
+/**
+ * Is told what is written to a {@link Backend}, so that it can keep a copy of the changes, as the
+ * continuous backup does. Called with the apply lock held.
+ */
 public interface ChangeListener {
     /**
      * A pair in a bucket other than {@code key} has changed. The arrays never change afterwards.

@@ -14,13 +14,21 @@ import java.util.concurrent.atomic.AtomicLong;
  * #doCheckpoints} from two threads instead of {@link #doWork}.
  */
 public final class Committer {
-    /** Other threads flush too, and wake nobody for the checkpoint that follows. */
+    /**
+     * The longest sleep of a committer that does not rest. Other threads flush too, and do not wake
+     * it for the checkpoint that must follow.
+     */
     private static final long PAUSE_NANOS_MAX = 500_000_000;
 
-    /** How long a reader relies on an earlier check of a page, until it has copied from it. */
+    /**
+     * How often the checksum checks of pages expire, so that the next reader checks a page again.
+     */
     private static final long RECHECK_NANOS = 1_000_000_000;
 
-    /** Everything wakes a committer that rests, so this is only a precaution. */
+    /**
+     * How long a committer <em>rests</em>, which it does while nobody reads or writes. Any read or
+     * write wakes it, so this limit is only a precaution.
+     */
     private static final long REST_NANOS = 300_000_000_000L;
 
     private final Backend backend;
@@ -49,12 +57,12 @@ public final class Committer {
         this.wakeUp = wakeUp;
     }
 
-    /** See {@link Backend#restWhenIdle}. */
+    /** Lets the committer sleep for minutes while nobody reads or writes. */
     void allowRest() {
         mayRest = true;
     }
 
-    /** Call this when there is something to do later. Any thread. */
+    /** Wakes a resting committer, because there will be something to do. Any thread. */
     void endRest() {
         if (isResting) {
             isResting = false;
@@ -62,6 +70,7 @@ public final class Committer {
         }
     }
 
+    /** Starts to rest if that is allowed and no work is pending. Returns whether it did. */
     private boolean beginsRest() {
         if (!mayRest || isFlushTimed) {
             return false;

@@ -8,7 +8,11 @@ import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.WriteTransaction;
 
-/** The changes that one flush writes. */
+/**
+ * The changes that one flush moves from the write buffer of a {@link Backend} to the page store:
+ * the new revisions, the changes of the other buckets, and the index and term of the last raft
+ * entry that they include.
+ */
 final class FlushBatch {
     private static final double FILL_PERCENT = 0.9;
 
@@ -31,7 +35,8 @@ final class FlushBatch {
 
     /**
      * Writes the changes and their consistent index in one transaction, unless an earlier call has
-     * done so. After a spill, it takes several, which only become durable together.
+     * done so. If a large transaction has spilled to a scratch file, this takes several
+     * transactions, which only become durable together.
      */
     void commit(Database database) {
         if (isCommitted) {

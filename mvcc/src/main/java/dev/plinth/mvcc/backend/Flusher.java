@@ -13,8 +13,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All writing to the file of a {@link Backend}: flushes, checkpoints, and the commits of compaction
- * and defragmentation. Any thread that does not have the apply lock.
+ * Does all writing to the file of a {@link Backend}: flushes, checkpoints, and the commits of
+ * compaction and defragmentation. Any thread that does not have the apply lock.
  */
 final class Flusher {
     private final Backend backend;
@@ -148,14 +148,17 @@ final class Flusher {
         return database.savesChecksums() && database.hasChecks();
     }
 
-    /** See {@link Database#expireChecks}. Any thread. */
+    /** Makes readers compare each page with its checksum again at its next use. Any thread. */
     void expireChecks() {
         if (database.savesChecksums()) {
             database.expireChecks();
         }
     }
 
-    /** See {@link Database#writeBehind}. Any thread. */
+    /**
+     * Writes a few flushed pages to the device ahead of the next checkpoint. Returns whether it
+     * did. Any thread.
+     */
     boolean writeBehind() {
         if (!checkpointLock.tryLock()) {
             return false;
@@ -175,7 +178,8 @@ final class Flusher {
             flushLock.lock();
             try {
                 index = flushedIndex;
-                // Nothing else would come back for a large file that still has a reader.
+                // If a scratch file still has a reader, ask for another checkpoint. Nothing else
+                // would close that file, which may be large.
                 isCheckpointWanted = backend.revisions().closeUnreadFiles();
                 generations.closeUnread();
             } finally {

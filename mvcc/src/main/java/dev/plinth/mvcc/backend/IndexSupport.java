@@ -5,7 +5,12 @@ import dev.plinth.pagestore.TransferCopy;
 import dev.plinth.walio.io.SideFile;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** What the store needs from its backend to keep the key index in a file. */
+/**
+ * Gives the store what it needs from its {@link Backend} to save the key index in a {@link
+ * SideFile} beside the database. The database stores a <em>mark</em>, a hash that identifies the
+ * saved index. This class also counts the work that a start would need to bring the index up to
+ * date, which tells when a save is due.
+ */
 public final class IndexSupport {
     /** Adding a revision to the index takes about as long as reading this many bytes. */
     private static final int REVISION_BYTES = 400;
@@ -52,7 +57,10 @@ public final class IndexSupport {
         backend.rewriteRevisions(write -> write.setMark(mark));
     }
 
-    /** The size from which the others follow: the bytes between two checkpoints. */
+    /**
+     * The unit from which the saved index derives its sizes and intervals: the bytes between two
+     * checkpoints, at most 64 MiB.
+     */
     public long unitBytes() {
         return unitBytes;
     }

@@ -2,7 +2,7 @@ package dev.plinth.mvcc.backend;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-/** Keys of bucket {@code meta}. */
+/** The keys of bucket {@code meta} in etcd's database file. Each method returns a new array. */
 public final class MetaKeys {
     private MetaKeys() {}
 

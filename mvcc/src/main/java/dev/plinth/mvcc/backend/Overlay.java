@@ -7,7 +7,10 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Changes to the small buckets that are not in the page store yet. Guarded by the apply lock. */
+/**
+ * Holds the changes to the {@link SmallBuckets}, which are all buckets but {@code key}, that are
+ * not in the page store yet. Guarded by the apply lock.
+ */
 final class Overlay {
     /** Marks a deleted key; compared by identity. */
     static final byte[] DELETED = {};

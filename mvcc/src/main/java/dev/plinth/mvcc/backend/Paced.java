@@ -1,6 +1,10 @@
 package dev.plinth.mvcc.backend;
 
-/** A thread that may pause while it goes through a whole database. */
+/**
+ * Implemented by background threads that can pause for other threads while they go through a whole
+ * database, for a hash or a defragmentation. Such work calls {@link #betweenSteps}, which does
+ * nothing on other threads.
+ */
 public interface Paced {
     /** Pauses if other threads need the core. */
     void giveWay();

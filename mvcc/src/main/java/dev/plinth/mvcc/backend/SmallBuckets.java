@@ -12,9 +12,10 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All buckets except {@code key}: changes that are not flushed yet, on top of the newest
- * generation, which is the page store's content after the last flush. Call its methods with the
- * backend's apply lock held, except {@link #flushed}.
+ * Reads and writes all buckets of a {@link Backend} except {@code key}, such as leases, users and
+ * members. It keeps the changes that are not flushed yet on top of the newest generation, which is
+ * the page store's content after the last flush. Call its methods with the backend's apply lock
+ * held, except {@link #flushed}.
  */
 final class SmallBuckets {
     private final Epochs epochs;

@@ -6,9 +6,10 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The changes of one write transaction, in order, with their positions in the write buffer. One
- * object serves all transactions, so that the usual small ones allocate nothing. For a transaction
- * that has spilled, it only counts the changes, and finds them in the buffer.
+ * Lists the changes of one write transaction for its watchers, in order, with their positions in
+ * the write buffer. One object serves all transactions, so that the usual small ones allocate
+ * nothing. For a transaction so large that it has spilled to a scratch file ({@link
+ * RevisionBuffer}), this object only counts the changes, and finds them in the buffer.
  */
 public final class Changes {
     /** Arrays for more changes than this are not kept for the next transaction. */

@@ -10,15 +10,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The write buffer of bucket {@code key}: applied revisions that are not in the page store yet.
+ * The write buffer of bucket {@code key}: applied revisions that are not in the page store yet. It
+ * is a list of {@linkplain RevisionSegment segments}, each with consecutive revisions.
  *
  * <p>The apply thread appends. The committer takes sealed segments and drops them once the page
  * store has them. Both change the list of segments while holding this object's monitor for a few
  * instructions. Readers get the list as an immutable array.
  *
- * <p>After {@link #spillTo}, a transaction that outgrows a limit <em>spills</em>: one {@link
- * SpilledSegment} replaces the segments that it has opened. Nobody has sealed those, because a
- * transaction holds the apply lock. A reader with an older list just keeps them on the heap.
+ * <p>After {@link #spillTo}, a transaction that outgrows a limit <em>spills</em> to a scratch file:
+ * one {@link SpilledSegment} replaces the segments that it has opened. Nobody has sealed those,
+ * because a transaction holds the apply lock. A reader with an older list just keeps them on the
+ * heap.
  */
 public final class RevisionBuffer {
     private static final RevisionSegment[] NONE = {};
@@ -110,7 +112,10 @@ public final class RevisionBuffer {
         }
     }
 
-    /** Counts from the end, because the committer may have dropped the first ones meanwhile. */
+    /**
+     * Replaces the last {@code count} segments with a spilled one. It counts from the end, because
+     * the committer may have dropped the first ones meanwhile.
+     */
     private synchronized void replaceLast(int count, SpilledSegment spilled) {
         RevisionSegment[] shorter = Arrays.copyOf(segments, segments.length - count + 1);
         shorter[shorter.length - 1] = spilled;
@@ -139,10 +144,11 @@ public final class RevisionBuffer {
     }
 
     /**
-     * A segment has room for twice what the previous one got, so that a light load does not zero
-     * memory that it never uses. A long pair gets a segment of its own size, because the rest might
-     * not hold another one. After a segment with the most entries, the next one has little more
-     * than that one used. The tombstones of a large delete would otherwise take twice their size.
+     * Chooses the size of the next segment. It has room for twice what the previous one got, so
+     * that a light load does not zero memory that it never uses. A long pair gets a segment of its
+     * own size, because the rest might not hold another one. After a segment with the most entries,
+     * the next one has little more than that one used. The tombstones of a large delete would
+     * otherwise take twice their size.
      */
     private int segmentBytes(int firstPairBytes) {
         if (firstPairBytes > Math.min(RevisionSegment.DATA_BYTES, spillBytes) / 4) {
@@ -203,7 +209,10 @@ public final class RevisionBuffer {
         return segments;
     }
 
-    /** Keeps only its sizes. Its shared arrays may take many megabytes. */
+    /**
+     * Stops appending to the open segment, and remembers only its sizes. A reference to it would
+     * keep its shared arrays, which may take many megabytes.
+     */
     private void closeSegment() {
         if (open.entries() > 0) {
             usedBytes = open.dataBytes();
@@ -223,7 +232,7 @@ public final class RevisionBuffer {
         }
     }
 
-    /** Returns the list as it was. */
+    /** Removes the first segments, and returns the list as it was before. */
     private synchronized RevisionSegment[] removeFirst(int count) {
         RevisionSegment[] before = segments;
         long bytes = 0;

@@ -9,8 +9,9 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A series of consecutive revisions with their encoded pairs. Lookup is by array index: {@code main
- * - firstMain} gives the first entry of a main revision, and the sub-revision gives the entry.
+ * One part of the write buffer ({@link RevisionBuffer}): a series of consecutive revisions with
+ * their encoded key-value pairs. Lookup is by array index: {@code main - firstMain} gives the first
+ * entry of a main revision, and the sub-revision gives the entry.
  *
  * <p>The apply thread writes to it in place. Others only read up to the revision that was published
  * to them, so plain memory accesses are sufficient, except for the two counters: the apply thread

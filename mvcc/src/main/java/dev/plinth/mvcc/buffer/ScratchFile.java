@@ -12,9 +12,10 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A file without a name, for the spilled segments of one flush. It is never synced, because the log
- * has the entries that made them. Each mapping is at least twice as long as the previous one, so a
- * file of a terabyte has about twenty. {@link ScratchSpace} guards it.
+ * A temporary file without a name. It holds the changes of transactions that are too large for the
+ * heap ({@link SpilledSegment}), until a flush has moved them to the database. It is never synced,
+ * because the log has the entries that made them. Each mapping is at least twice as long as the
+ * previous one, so a file of a terabyte has about twenty. {@link ScratchSpace} guards it.
  */
 final class ScratchFile {
     private final DiskFile file;

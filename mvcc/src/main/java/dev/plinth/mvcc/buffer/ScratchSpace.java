@@ -9,9 +9,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The scratch files of a write buffer. A file is written until the buffer is sealed, so at most one
- * has a descriptor. It is closed when a flush has dropped its segments and their last reader has
- * gone. Any thread.
+ * Creates and closes the {@link ScratchFile}s to which a write buffer moves transactions that are
+ * too large for the heap. A file is written until a flush seals the buffer, so at most one has a
+ * descriptor. It is closed when a flush has dropped its segments and their last reader has gone.
+ * Any thread.
  */
 final class ScratchSpace {
     private static final long IN_USE = Long.MAX_VALUE;
@@ -41,7 +42,10 @@ final class ScratchSpace {
         return SpilledSegment.of(parts, file);
     }
 
-    /** Later segments belong to another flush, and so to another file. */
+    /**
+     * Stops writing to the current file. Later segments belong to another flush, and so to another
+     * file.
+     */
     synchronized void seal() {
         if (written != null) {
             written.endWriting();
@@ -54,7 +58,10 @@ final class ScratchSpace {
         files.replace(file, IN_USE, epochs.advance());
     }
 
-    /** Returns whether a file is left that only waits for its readers. */
+    /**
+     * Closes the files that no reader can reach any more. Returns whether a file is left that only
+     * waits for its readers.
+     */
     synchronized boolean closeUnread() {
         if (files.isEmpty()) {
             return false;

@@ -9,8 +9,10 @@ import java.lang.foreign.ValueLayout;
 import java.util.List;
 
 /**
- * Consecutive changes of one transaction in a {@link ScratchFile}. The heap that it takes does not
- * depend on their number. Immutable. Readers must keep an epoch pinned, as for the page store.
+ * A segment of the write buffer that was moved to a {@link ScratchFile}, because its transaction is
+ * too large for the heap. It has consecutive changes of that one transaction. The heap that it
+ * takes does not depend on their number. Immutable. Readers must keep an epoch pinned, as for the
+ * page store.
  *
  * <p>The file has the offset of each pair and of the end, then a byte per entry that marks a
  * tombstone, then the pairs.

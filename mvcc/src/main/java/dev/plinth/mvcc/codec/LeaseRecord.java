@@ -2,7 +2,14 @@ package dev.plinth.mvcc.codec;
 
 import java.lang.foreign.MemorySegment;
 
-/** leasepb.Lease: 1 ID, 2 TTL, 3 RemainingTTL (0 means the full lifetime). */
+/**
+ * A lease as stored in the database's bucket {@code lease}, in etcd's format {@code leasepb.Lease}.
+ *
+ * @param id protobuf field 1
+ * @param ttlSeconds field 2: the granted lifetime
+ * @param remainingTtlSeconds field 3: the lifetime left at the last checkpoint; 0 means the full
+ *     lifetime
+ */
 public record LeaseRecord(long id, long ttlSeconds, long remainingTtlSeconds) {
 
     /** Encodes the record in canonical proto3. */

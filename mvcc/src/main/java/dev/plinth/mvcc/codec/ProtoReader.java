@@ -4,7 +4,10 @@ import dev.plinth.mvcc.error.StoreCorruptedException;
 import java.lang.foreign.MemorySegment;
 import java.util.Locale;
 
-/** Reads the fields of an encoded message and checks every length. Reusable without allocation. */
+/**
+ * Reads the fields of an encoded protobuf message and checks every length. Reusable without
+ * allocation.
+ */
 public final class ProtoReader {
     public static final int VARINT = 0;
     public static final int FIXED64 = 1;

@@ -6,8 +6,9 @@ import java.util.HexFormat;
 import java.util.Locale;
 
 /**
- * Keys of bucket {@code key}, which has an entry for each change. The main revision is the number
- * of the write transaction, the sub-revision that of the change within it.
+ * Encodes and decodes the keys of etcd's bucket {@code key}, which has an entry for each change.
+ * The main revision is the number of the write transaction, the sub-revision that of the change
+ * within it.
  *
  * <pre>
  *   0                8 9                17

@@ -5,8 +5,9 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * The children of one or two branches, unpacked for building new branches. Before each child but
- * the first, there is a separator, the lowest key that can be below that child, in its stored form.
+ * The children of one or two branch nodes of the {@link KeyIndex}, unpacked onto the heap for
+ * building new branches. Before each child but the first, there is a separator, the lowest key that
+ * can be below that child, in the form in which nodes store keys ({@link LongKeys}).
  */
 final class BranchEntries {
     private int[] refs = new int[64];

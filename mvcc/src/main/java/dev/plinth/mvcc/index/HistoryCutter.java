@@ -4,9 +4,11 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * Removes the revisions of a key that a compaction drops. These are always the oldest ones, and
- * {@link RecordCursor}'s format describes each revision relative to newer ones only. So a record is
- * cut by copying its beginning, and nothing needs to be unpacked, however long the history is.
+ * Removes the revisions that a compaction drops from one key's record in the {@link KeyIndex}. A
+ * record lists the key's revisions, newest first, and a long one continues in a chain of blocks.
+ * The dropped revisions are always the oldest ones, and {@link RecordCursor}'s format describes
+ * each revision relative to newer ones only. So a record is cut by copying its beginning, and
+ * nothing needs to be unpacked, however long the history is.
  */
 final class HistoryCutter {
     /** An array for a longer chain of blocks is not kept for the next key. */
@@ -44,8 +46,9 @@ final class HistoryCutter {
     }
 
     /**
-     * Shortens the record in {@code [from, to)} for a compaction at {@code at}, and retires its old
-     * blocks. Returns false if all revisions stay; there is no new record then.
+     * Shortens the record at {@code [from, to)} in slab {@code s} for a compaction at revision
+     * {@code at}. Its old blocks are freed after their last reader. Returns false if all revisions
+     * stay; there is no new record then.
      */
     boolean cut(MemorySegment s, long from, long to, long at) {
         record.clear();
@@ -112,8 +115,8 @@ final class HistoryCutter {
     }
 
     /**
-     * Describes the revisions that stay. Readers may still use the old blocks, so those that stay
-     * are copied, oldest first, each with a reference to the copy before.
+     * Writes the new record with the revisions that stay. Readers may still use the old blocks, so
+     * those that stay are copied, oldest first, each with a reference to the copy before.
      */
     private void shorten(MemorySegment s, long from, long to) {
         int older = 0;

@@ -4,8 +4,12 @@ import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Removes the revisions that a compaction drops, one leaf at a time. Removes empty leaves and
- * merges small ones with a neighbour. Only the index's writer may use it.
+ * Removes the revisions that a compaction drops from the B+tree of the {@link KeyIndex}, one leaf
+ * at a time. Removes empty leaves and merges small ones with a neighbour. Only the index's writer
+ * may use it.
+ *
+ * <p>A {@code ref} identifies a node in {@link IndexMemory}. The node is at offset {@code o} of
+ * slab {@code s}, and {@code at} is the compaction's revision.
  */
 final class IndexCompaction {
     private static final int MERGE_BELOW_BYTES = TreeNodes.NODE_MAX_BYTES / 3;

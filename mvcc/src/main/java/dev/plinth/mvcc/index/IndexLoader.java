@@ -11,9 +11,10 @@ import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fills an index with the revisions of a database. They arrive in order of revision, so the loader
- * collects them and sorts them by key. It then builds the tree from the leaves up and writes each
- * node once, instead of copying a leaf for every key in it.
+ * Fills a {@link KeyIndex} with the revisions of a database, when a store opens without a saved
+ * index. They arrive in order of revision, so the loader collects them and sorts them by key. It
+ * then builds the tree from the leaves up and writes each node once, instead of copying a leaf for
+ * every key in it.
  *
  * <p>It uses native memory up to the given limit and, while sorting, about half as much heap. A
  * larger database takes several rounds. Each one rebuilds the leaves that it adds to, and keeps the
@@ -27,7 +28,7 @@ public final class IndexLoader implements AutoCloseable {
     private static final int FIRST_BYTES = 64 << 10;
     private static final int FIXED_BYTES = 33;
 
-    /** A loader may use this much whatever the others hold. */
+    /** A loader may use this much memory without permits from the semaphore that loaders share. */
     static final int OWN_BYTES = 1 << 20;
 
     /** A record within the limit, plus one more revision. */
@@ -71,7 +72,8 @@ public final class IndexLoader implements AutoCloseable {
     }
 
     /**
-     * Adds a revision; see {@link KeyIndex#restore}.
+     * Adds a revision read from the database. The first one of a key may be from the middle of its
+     * life, or a tombstone.
      *
      * @param keyMemory contains the key at {@code keyAt}
      */
@@ -110,7 +112,10 @@ public final class IndexLoader implements AutoCloseable {
         used += FIXED_BYTES + keyLength;
     }
 
-    /** The JDK zeroes new memory, so we only allocate what we will soon use. */
+    /**
+     * Whether the batch has room for another revision, after growing it if the limits allow. The
+     * JDK zeroes new memory, so we only allocate what we will soon use.
+     */
     private boolean hasRoom(int keyLength) {
         long needed = (long) used + FIXED_BYTES + keyLength;
         if (needed <= batch.byteSize()) {
@@ -140,6 +145,7 @@ public final class IndexLoader implements AutoCloseable {
         enter();
     }
 
+    /** Sorts the collected batch, merges it into the index, and empties it. */
     private void enter() {
         if (count > 0) {
             new KeySorter(batch, records, count).sort();

@@ -6,7 +6,8 @@ import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
 
 /**
- * Native memory blocks for the index, identified by 32-bit references.
+ * Allocates the blocks of native memory for the nodes of the {@link KeyIndex}. It cuts them from
+ * larger allocations, called <em>slabs</em>, and identifies them by 32-bit references.
  *
  * <p>A reference is (slab number &lt;&lt; 16 | offset / 16). Slabs double up to 1 MiB and blocks
  * start at multiples of 64 bytes, so references can address 64 GiB. 0 never refers to a block.

@@ -12,8 +12,8 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * The layout of the index tree's nodes, with static accessors. A node is at offset {@code o} of
- * slab {@code s}.
+ * The layout of the nodes in the {@link KeyIndex}'s B+tree, with static accessors. A node is at
+ * offset {@code o} of slab {@code s}.
  *
  * <pre>
  *   0  u32  block size                 (IndexMemory's)
@@ -33,8 +33,8 @@ import java.nio.ByteOrder;
  * </pre>
  *
  * <p>There are no gaps between entries, so an entry ends where the next one starts. Keys and
- * separators are in their stored form ({@link LongKeys}), and the prefix never reaches beyond a
- * head.
+ * separators are in their stored form ({@link LongKeys}), and the prefix is never longer than the
+ * part of a long key that is stored in the node.
  */
 final class IndexNode {
     static final int LEAF = 1;
@@ -128,7 +128,10 @@ final class IndexNode {
         return o + slot(s, o + slotsAt(isLeaf(s, o), count), i);
     }
 
-    /** For searches, which read the header only once, because every access checks its bounds. */
+    /**
+     * The offset of entry {@code i}, given where the slots begin. Searches use this so that they
+     * read the header only once, because every access checks its bounds.
+     */
     private static int slot(MemorySegment s, long slots, int i) {
         return Short.toUnsignedInt(s.get(SHORT, slots + 2L * i));
     }
@@ -171,6 +174,7 @@ final class IndexNode {
                 && compareSuffix(memory, s, entryAt(s, o, i), key, prefix) == 0;
     }
 
+    /** Index of the branch's child below which the key belongs. */
     static int childIndex(IndexMemory memory, MemorySegment s, long o, byte[] key) {
         int count = count(s, o);
         if (count == 1) {

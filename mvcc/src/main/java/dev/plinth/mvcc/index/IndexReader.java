@@ -4,8 +4,9 @@ import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a published root of a {@link KeyIndex}. The caller must pin the root's epoch. Reuses
- * internal state: one thread at a time.
+ * Looks up, scans and counts keys in one version of a {@link KeyIndex}, which its root node
+ * identifies. The caller must pin the root's epoch, so that the writer does not reuse its nodes.
+ * Reuses internal state: one thread at a time.
  *
  * <p>The end of an interval is {@code null} for a single key, empty for no end, and otherwise
  * exclusive.

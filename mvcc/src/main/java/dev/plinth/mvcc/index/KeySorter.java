@@ -7,7 +7,8 @@ import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 
 /**
- * Sorts records in native memory by their keys. Records with equal keys keep their order.
+ * Sorts the revisions that {@link IndexLoader} has collected by their keys. Each is a record in
+ * native memory. Records with equal keys keep their order.
  *
  * <p>An offset identifies a record: four bytes with the key's length, then the key. Sorting skips
  * the common prefix of a range and compares the next eight bytes as numbers, with a radix sort of

@@ -5,9 +5,10 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * The entries of one or two leaves, unpacked for building new leaves: for splits, merges and
- * compaction, and if a key does not have a leaf's prefix. The keys are in their stored form.
- * Temporary storage for the writer.
+ * The entries of one or two leaves of the {@link KeyIndex}, unpacked onto the heap for building new
+ * leaves: for splits, merges and compaction, and if a key does not have a leaf's prefix. An entry
+ * is a key in its stored form ({@link LongKeys}) and the record of its revisions. Temporary storage
+ * for the writer.
  */
 final class LeafEntries {
     private byte[][] keys = new byte[64][];

@@ -7,7 +7,8 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * Keeps long keys and separators out of the nodes, which every put copies.
+ * Keeps the ends of long keys and separators out of the nodes of the {@link KeyIndex}, because
+ * every put copies nodes.
  *
  * <p>Nodes contain <em>stored keys</em>. Up to {@value #HEAD_BYTES} bytes, that is the key itself.
  * For a longer key, it is that many bytes (the head) and a reference to the rest (the tail). A

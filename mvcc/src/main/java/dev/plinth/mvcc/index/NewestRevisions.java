@@ -5,9 +5,10 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Remembers, for a scan of the key bucket, in which revision a key last changed up to a given one.
- * A scan asks that for each old entry of a key. With a long history after the given revision, each
- * response would take a walk through that history, so we remember those. One thread.
+ * A cache for compactions and HashKV, which scan the key bucket. For each old entry, they ask
+ * whether it is its key's newest revision up to a fixed revision, {@code at}. If the key has a long
+ * history after {@code at}, each answer would walk through that history. So this remembers the
+ * answer for such keys. One thread.
  */
 public final class NewestRevisions {
     /** Total size of the keys that are remembered. */
@@ -18,7 +19,7 @@ public final class NewestRevisions {
     private long keyBytes;
 
     /**
-     * Creates an empty memory for revision {@code at}. It stays valid while no compaction beyond
+     * Creates an empty cache for revision {@code at}. It stays valid while no compaction beyond
      * {@code at} changes the index.
      */
     public NewestRevisions(long at) {
@@ -26,8 +27,9 @@ public final class NewestRevisions {
     }
 
     /**
-     * Whether a key last changed in {@code main}. For a short history, always true: the caller
-     * finds out as quickly.
+     * Returns false if {@code main} is certainly not the key's newest revision up to {@code at}.
+     * For a short history, it always returns true, because the caller finds out as quickly by
+     * itself.
      *
      * @param cursor at the newest revision of the key; may be moved, but not past {@code main}
      */

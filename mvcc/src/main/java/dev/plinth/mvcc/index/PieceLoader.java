@@ -8,7 +8,11 @@ import java.util.Arrays;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Fills an empty index with what {@link PieceWriter} has encoded, in the order of the keys. */
+/**
+ * Fills an empty {@link KeyIndex} from the index file that an earlier run has saved. That file
+ * consists of <em>pieces</em>, each a range of keys that {@link PieceWriter} has encoded. They must
+ * be added in the order of their keys.
+ */
 public final class PieceLoader {
     private final KeyIndex index;
     private final TreeNodes nodes;
@@ -27,7 +31,9 @@ public final class PieceLoader {
         this.builder = new TreeBuilder(nodes);
     }
 
-    /** The stamp of everything that this loads. */
+    /**
+     * The publication number that all loaded nodes get. Nodes that change later have a higher one.
+     */
     public long stamp() {
         return nodes.stamp();
     }

@@ -5,7 +5,8 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encodes a range of the index as a <em>piece</em>, for {@link PieceLoader}. Most leaves are copied
+ * Encodes a range of keys of the {@link KeyIndex} as a <em>piece</em>, so that the index can be
+ * saved in a file. {@link PieceLoader} reads the pieces at the next start. Most leaves are copied
  * as they are. Those that refer to other blocks, or reach beyond the range, are written key by key.
  * The caller must pin the root's epoch. One thread.
  *
@@ -45,14 +46,17 @@ public final class PieceWriter {
         this.root = root;
     }
 
-    /** All later changes of the index have a higher stamp. */
+    /**
+     * The root's stamp, which is the number of the publication that has created it. Nodes that
+     * change later have a higher stamp.
+     */
     public long stamp() {
         return root == 0 ? 0 : IndexNode.stamp(memory.slab(root), IndexMemory.offset(root));
     }
 
     /**
-     * Whether a range is still what it was. A removed leaf leaves no stamp, so the keys are counted
-     * too.
+     * Whether a range is unchanged since it was saved with this stamp and this number of keys. A
+     * removed leaf leaves no stamp, so the keys are counted too.
      *
      * @param high exclusive; null for no end
      */

@@ -4,8 +4,8 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * A growing byte array for varints (7 bits per byte, lowest first). Temporary storage for the
- * writer.
+ * A growing byte array in which the key index builds a key's record or a piece for the saved index.
+ * It appends bytes, little-endian ints and varints (7 bits per byte, lowest first). One thread.
  */
 final class RecordBuffer {
     private byte[] bytes = new byte[512];
@@ -57,7 +57,9 @@ final class RecordBuffer {
         length += count;
     }
 
-    /** The number of significant bits (at least 1) / 7, rounded up. */
+    /**
+     * The size of a varint in bytes: the number of significant bits (at least 1) / 7, rounded up.
+     */
     static int varintSize(long value) {
         return (70 - Long.numberOfLeadingZeros(value | 1)) / 7;
     }

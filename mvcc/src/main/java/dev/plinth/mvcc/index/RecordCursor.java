@@ -3,7 +3,9 @@ package dev.plinth.mvcc.index;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Iterates over the revisions of one key, newest first. Reusable without allocation; one thread.
+ * Iterates over the revisions of one key in the {@link KeyIndex}, newest first. They are encoded in
+ * the key's <em>record</em>, and the fields of this cursor describe the current one. Reusable
+ * without allocation; one thread.
  *
  * <p>A record is self-contained. When a revision is added, only the previously newest one is
  * described anew; the older part is copied unchanged. The format:
@@ -107,7 +109,9 @@ final class RecordCursor {
         return true;
     }
 
-    /** Whether all revisions of this record, and the next older one, are newer than that. */
+    /**
+     * Whether all revisions of this record, and the next older one, are newer than {@code atMain}.
+     */
     boolean skipsRecord(long atMain) {
         return overflow != 0 && main > atMain && newestOfBlock(overflow) > atMain;
     }

@@ -5,8 +5,9 @@ import java.util.Arrays;
 import java.util.Locale;
 
 /**
- * Creates the record of a key, in the format that {@link RecordCursor} shows: either a first
- * record, or an existing one with a newer revision added. One thread.
+ * Creates the record with a key's revisions for the {@link KeyIndex}, in the format that {@link
+ * RecordCursor} shows: either a first record, or an existing one with a newer revision added. One
+ * thread.
  */
 final class RecordWriter {
     /** A longer record moves to a separate block when the key gets its next revision. */
@@ -50,7 +51,8 @@ final class RecordWriter {
     /**
      * Adds a revision to the record in {@code [from, to)}.
      *
-     * @param storedVersion counts, with {@code storedCreate}, if revisions before this one are
+     * @param storedVersion the version in the database. It is used, together with {@code
+     *     storedCreate}, if it is higher than the record implies, because revisions in between are
      *     missing
      * @throws IllegalStateException if it is not greater than the newest one there
      */

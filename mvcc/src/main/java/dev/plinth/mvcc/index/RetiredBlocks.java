@@ -3,8 +3,10 @@ package dev.plinth.mvcc.index;
 import java.util.Arrays;
 
 /**
- * Blocks that new readers can no longer reach, in order of the epoch in which that happened. There
- * are two ring buffers: the blocks, and their number for each epoch. Their sizes are powers of two.
+ * Delays freeing the memory blocks that have left the {@link KeyIndex}, until no reader of an older
+ * version can still use them. It queues them in order of the epoch from which new readers cannot
+ * reach them. There are two ring buffers: the blocks, and their number for each epoch. Their sizes
+ * are powers of two.
  */
 final class RetiredBlocks {
     private final IndexMemory memory;

@@ -3,9 +3,9 @@ package dev.plinth.mvcc.index;
 import java.util.Arrays;
 
 /**
- * Builds a tree from sorted keys, starting at the leaves and writing each node once. It fills
- * leaves to seven eighths, so that there is room for a first update of each key. It takes over the
- * keys and separators, which are in their stored form ({@link LongKeys}).
+ * Builds the B+tree of a {@link KeyIndex} from sorted keys, starting at the leaves and writing each
+ * node once. It fills leaves to seven eighths, so that there is room for a first update of each
+ * key. It takes over the keys and separators, which are in their stored form ({@link LongKeys}).
  */
 final class TreeBuilder {
     private static final int LEAF_FILL_BYTES = TreeNodes.NODE_MAX_BYTES * 7 / 8;

@@ -3,8 +3,10 @@ package dev.plinth.mvcc.index;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Manages the nodes of the writer's tree: which of them it created since the last publication, and
- * what happens to those that it replaces. Only the writer may use it.
+ * Implements copy-on-write for the nodes of the {@link KeyIndex}. Each node has a <em>stamp</em>,
+ * the number of the publication for which it was created. No reader can see a node with the current
+ * stamp, so the writer changes and frees it in place. An older node is copied, and freed only after
+ * its last reader. Only the writer may use this class.
  */
 final class TreeNodes {
     /** A node that would grow beyond this is split in two. */
@@ -24,7 +26,7 @@ final class TreeNodes {
         return stamp;
     }
 
-    /** From now on, readers may be able to reach all existing nodes. */
+    /** Begins a new stamp, because readers may be able to reach all existing nodes from now on. */
     void publish() {
         stamp++;
     }

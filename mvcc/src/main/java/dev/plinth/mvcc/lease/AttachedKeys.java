@@ -5,13 +5,16 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Which key is attached to which lease. A key is in the set of a lease exactly if {@code
- * leaseOfKey} names that lease. Guarded by the lessor's lock.
+ * Records which key is attached to which lease, for the {@link Lessor}. A key is in the set of a
+ * lease exactly if {@code leaseOfKey} names that lease. Guarded by the lessor's lock.
  */
 final class AttachedKeys {
     private final Map<ByteKey, Lease> leaseOfKey = new HashMap<>();
 
-    /** Returns false if the key was attached to this lease already. Keeps the array. */
+    /**
+     * Attaches a key that has no other lease. Returns false if it was attached to this one already.
+     * Keeps the array.
+     */
     boolean attach(Lease lease, byte[] key) {
         ByteKey name = new ByteKey(key);
         Lease before = leaseOfKey.put(name, lease);
@@ -50,7 +53,10 @@ final class AttachedKeys {
         return leaseOfKey.isEmpty();
     }
 
-    /** Only for when all leases are dropped, because they keep their sets. */
+    /**
+     * Forgets all keys. Call this only when all leases are dropped too, because it does not clear
+     * their own sets of keys.
+     */
     void clear() {
         leaseOfKey.clear();
     }

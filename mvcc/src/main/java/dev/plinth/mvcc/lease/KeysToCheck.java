@@ -2,7 +2,11 @@ package dev.plinth.mvcc.lease;
 
 import java.util.List;
 
-/** Keys of a lease that must be checked before someone may use the lease. */
+/**
+ * The keys of a lease for which a user's permissions must still be checked. With auth enabled, a
+ * user may only use a lease if they may write all its keys. After a successful check, pass this
+ * object to {@link Lessor#passed}, so that the next check skips these keys.
+ */
 public final class KeysToCheck {
     private final List<byte[]> keys;
     final LeaseAccessCache review;

@@ -8,8 +8,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A lease. Only the leader's lessor, the <em>primary</em> one, lets leases expire. Guarded by the
- * lessor's lock, except that anyone may read the volatile fields.
+ * A lease in the {@link Lessor}'s memory: its lifetime, its expiry and its attached keys. Only the
+ * leader's lessor, the <em>primary</em> one, lets leases expire. Guarded by the lessor's lock,
+ * except that anyone may read the volatile fields.
  */
 final class Lease {
     static final long NEVER = Long.MAX_VALUE;
@@ -38,7 +39,10 @@ final class Lease {
     /** The sum of their lengths. */
     volatile long keyBytes;
 
-    /** Null until someone's rights for the keys are checked. */
+    /**
+     * Remembers the last user whose permissions for the keys were checked; null before the first
+     * check.
+     */
     @Nullable LeaseAccessCache review;
 
     /** Callbacks to run when the lease is gone or this member is no longer primary. */

@@ -8,8 +8,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers who may write the keys of a lease, so that the next check only needs the keys that were
- * attached since. Guarded by the lessor's lock.
+ * Remembers the last user who has passed the permission check for all keys of a lease, so that the
+ * next check only needs the keys that were attached since. Guarded by the lessor's lock.
  */
 final class LeaseAccessCache {
     /** Who passed the last check; null if no one is remembered. */
@@ -48,7 +48,7 @@ final class LeaseAccessCache {
     }
 
     /**
-     * The keys that {@code who} has not been checked for.
+     * The keys whose check is still open for the user {@code who}.
      *
      * @param all the lease's current keys. Those that are no longer attached need no check
      */

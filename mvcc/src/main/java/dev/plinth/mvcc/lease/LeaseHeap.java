@@ -5,8 +5,9 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Leases sorted by time, earliest first. Each lease appears at most once: setting the time of one
- * that is already there moves it. All operations take O(log n). Guarded by the lessor's lock.
+ * A binary heap of lease IDs by the time at which they are due, earliest first. Each lease appears
+ * at most once: setting the time of one that is already there moves it. All operations take O(log
+ * n). Guarded by the lessor's lock.
  */
 final class LeaseHeap {
     private long[] ids = new long[16];
@@ -59,7 +60,7 @@ final class LeaseHeap {
         positions.clear();
     }
 
-    /** Returns the lease's new position. */
+    /** Moves a lease toward the root as far as its time requires, and returns its new position. */
     private int up(int from) {
         int at = from;
         while (at > 0) {

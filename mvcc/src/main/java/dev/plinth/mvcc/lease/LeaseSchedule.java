@@ -7,8 +7,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * When each lease is due for its revocation and for its next checkpoint. Empty unless the lessor is
- * primary. Scheduling a lease takes O(log n). Guarded by the lessor's lock.
+ * Tracks when each lease is due for its revocation, and for its next checkpoint, which writes its
+ * remaining time to the raft log. Empty unless the lessor is primary, that is, on the leader.
+ * Scheduling a lease takes O(log n). Guarded by the lessor's lock.
  */
 final class LeaseSchedule {
     private static final long NANOS_PER_SECOND = 1_000_000_000L;
@@ -90,13 +91,13 @@ final class LeaseSchedule {
         }
     }
 
-    /** How long nothing is due; {@link Long#MAX_VALUE} if there is no end. */
+    /** The time until the next lease is due; {@link Long#MAX_VALUE} if none is scheduled. */
     long idleNanos(long nowNanos) {
         long due = Math.min(expiries.earliestTime(), checkpoints.earliestTime());
         return due == Long.MAX_VALUE ? due : Math.max(0, due - nowNanos);
     }
 
-    /** Marks the leases as reported. The longest overdue comes first. */
+    /** Returns the expired leases, the longest overdue first, and marks them as reported. */
     List<Long> dueForRevocation(Map<Long, Lease> leases, long nowNanos) {
         List<Long> expired = new ArrayList<>();
         while (expiries.earliestTime() <= nowNanos && expired.size() < options.revokesPerRound()) {
@@ -113,7 +114,10 @@ final class LeaseSchedule {
         return expired;
     }
 
-    /** Notes in each of the leases that its checkpoint was asked for. */
+    /**
+     * Returns the checkpoints that are due, and notes in each of these leases that its checkpoint
+     * was asked for.
+     */
     List<LeaseCheckpoint> dueForCheckpoint(Map<Long, Lease> leases, long nowNanos) {
         List<LeaseCheckpoint> due = new ArrayList<>();
         while (checkpoints.earliestTime() <= nowNanos

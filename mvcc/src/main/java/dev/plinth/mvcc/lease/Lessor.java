@@ -41,13 +41,21 @@ import org.jspecify.annotations.Nullable;
 public final class Lessor {
     private static final long NOT_PRIMARY = 0;
 
-    /** The objects of a lease, with its set of keys and its places in the queues of a primary. */
+    /**
+     * The estimated heap for a lease, with its set of keys and its places in the queues of a
+     * primary.
+     */
     public static final long LEASE_BYTES = 400;
 
-    /** The objects of an attached key besides its bytes: its name, and entries in two maps. */
+    /**
+     * The estimated heap for an attached key besides its bytes: its name, and entries in two maps.
+     */
     public static final long KEY_BYTES = 128;
 
-    /** Far longer than a renewal or the attachment of a key holds the lock. */
+    /**
+     * How long an event loop waits for the lock. That is far longer than a renewal or the
+     * attachment of a key holds the lock.
+     */
     private static final long SHORT_WAIT_NANOS = 200_000;
 
     private final LessorOptions options;
@@ -170,7 +178,8 @@ public final class Lessor {
             lock.unlock();
         }
         List<byte[]> keys = sorted(attached);
-        // These brackets make sure that the lease's record and its keys are in the same flush.
+        // Holding the apply lock makes sure that the lease's record and its keys are in the same
+        // flush.
         backend.beginMaintenance();
         try {
             // The order determines the sub-revisions, which must be the same on all members.
@@ -238,8 +247,8 @@ public final class Lessor {
                     continue;
                 }
                 lease.remainingTtlSeconds = checkpoint.remainingTtlSeconds();
-                // A renewal's checkpoint can overtake the one that we asked for, unless that is
-                // lost.
+                // A renewal's checkpoint (remaining time 0) can overtake the one that we asked for,
+                // which then stays pending. After the retry time, we take it for lost.
                 if (lease.remainingTtlSeconds > 0
                         || lease.checkpointAskedNanos <= nowNanos - options.expiredRetryNanos()) {
                     lease.checkpointAskedNanos = Lease.NEVER;
@@ -401,7 +410,10 @@ public final class Lessor {
         return new Renewal.Renewed(lease.ttlSeconds);
     }
 
-    /** Only the first caller waits for a long holder, or the short waits would add up. */
+    /**
+     * Tries to take the lock with a short wait, and returns whether it got it. While another thread
+     * holds it for long, only the first caller waits, or the short waits would add up.
+     */
     private boolean locksSoon() {
         boolean wasHeldLong = isHeldLong;
         boolean isLocked;
@@ -479,7 +491,10 @@ public final class Lessor {
      */
     public record KeysSize(int count, long bytes) {}
 
-    /** Takes no lock, so the figures may be a key apart. An unknown lease has no keys. */
+    /**
+     * The number and size of a lease's keys. Takes no lock, so the two figures may be a key apart.
+     * An unknown lease has no keys.
+     */
     public KeysSize keysSize(long id) {
         Lease lease = leases.get(id);
         return lease == null ? new KeysSize(0, 0) : new KeysSize(lease.keyCount, lease.keyBytes);
@@ -502,10 +517,11 @@ public final class Lessor {
     }
 
     /**
-     * Finds the keys for which {@code who} has not passed a check yet; none if the lease does not
-     * exist.
+     * Finds the keys of a lease for which a user has not passed the permission check yet; none if
+     * the lease does not exist.
      *
-     * @param who someone with certain rights. Must not equal the same one with other rights
+     * @param who identifies the user together with their permissions. It must not equal an earlier
+     *     value for the same user with other permissions
      */
     public KeysToCheck keysToCheck(long id, Object who) {
         lock.lock();
@@ -526,7 +542,10 @@ public final class Lessor {
         }
     }
 
-    /** True only if {@link #keysToCheck} would find none. Says no rather than wait long. */
+    /**
+     * True only if {@link #keysToCheck} would find none. Returns false rather than wait long for
+     * the lock.
+     */
     public boolean needsNoCheck(long id, Object who) {
         Lease lease = leases.get(id);
         if (lease == null || lease.keyCount == 0) {
@@ -679,7 +698,7 @@ public final class Lessor {
 
     /**
      * How long {@link #round} has nothing to do, unless an entry is applied; {@link Long#MAX_VALUE}
-     * if there is no end.
+     * if no lease is scheduled.
      */
     public long idleNanos(long nowNanos) {
         lock.lock();

@@ -2,7 +2,10 @@ package dev.plinth.mvcc.quota;
 
 import org.jspecify.annotations.Nullable;
 
-/** The live keys in one state of the store, as needed for quotas. */
+/**
+ * Reads the keys that exist in one state of the store, with their sizes and values, so that prefix
+ * quotas can count them.
+ */
 public interface LiveKeys {
     /** The size of a key that does not exist. */
     long ABSENT = -1;

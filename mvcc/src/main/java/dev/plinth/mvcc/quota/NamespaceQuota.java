@@ -1,7 +1,7 @@
 package dev.plinth.mvcc.quota;
 
 /**
- * A prefix with its limits and its current usage.
+ * The quota of one key prefix, which the code calls a namespace: its limits and its current usage.
  *
  * <p>The apply thread writes it, and any thread may read it. Each of the two counts is exact, but a
  * reader may see one from before a change and the other from after it.

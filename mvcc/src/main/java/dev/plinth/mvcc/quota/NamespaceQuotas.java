@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The quotas of a store and their usage.
+ * Keeps a store's quotas on key prefixes, which the code calls namespaces, and counts their usage.
  *
  * <p><b>How to set them.</b> A key {@code /plinth/quota/P}, with a value in the format of {@link
  * QuotaLimits}, limits the keys that start with the bytes {@code P}. An invalid value sets no
@@ -58,7 +58,7 @@ public final class NamespaceQuotas {
         return table.isEmpty();
     }
 
-    /** An estimate for all quotas. */
+    /** An estimate of the heap that all quotas take. */
     public long heapBytes() {
         return table.heapBytes();
     }

@@ -4,7 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
 /**
- * The usage and limits of a prefix.
+ * The usage and limits of a key prefix that has a quota, at one moment.
  *
  * @param prefix do not change the array
  * @param bytes size of the live keys and their values, without history and overhead

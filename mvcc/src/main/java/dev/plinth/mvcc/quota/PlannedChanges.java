@@ -7,8 +7,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes the effect of a transaction on the quotas without changing anything. Deletions make room
- * for puts in the same transaction. One thread; a view of the store must stay open meanwhile.
+ * Computes the effect of a transaction on the prefix quotas, so that it can be rejected beforehand,
+ * without changing anything. Deletions make room for puts in the same transaction. One thread; a
+ * view of the store must stay open meanwhile.
  */
 public final class PlannedChanges {
     private final QuotaTable table;
@@ -18,8 +19,8 @@ public final class PlannedChanges {
     private final TreeMap<byte[], Long> sizes = new TreeMap<>(Arrays::compareUnsigned);
 
     /**
-     * The deleted intervals, which do not overlap, from start to end. An empty end means none. The
-     * keys in them may be too many for the heap.
+     * The deleted intervals, which do not overlap, from start to end. An empty end means no upper
+     * bound. Only the intervals are kept, because their keys may be too many for the heap.
      */
     private final TreeMap<byte[], byte[]> deleted = new TreeMap<>(Arrays::compareUnsigned);
 
@@ -44,7 +45,8 @@ public final class PlannedChanges {
     /**
      * Plans a deletion.
      *
-     * @param end as in {@link LiveKeys#visit}
+     * @param end null for only {@code key}; empty for all keys from {@code key} on; otherwise the
+     *     first key after the interval
      */
     public void delete(byte[] key, byte @Nullable [] end) {
         state.visit(

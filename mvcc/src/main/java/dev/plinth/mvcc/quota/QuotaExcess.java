@@ -1,7 +1,7 @@
 package dev.plinth.mvcc.quota;
 
 /**
- * Why a change does not fit.
+ * Says which prefix quota a change would exceed, and by what growth.
  *
  * @param usage of the prefix whose limit would be exceeded
  * @param bytesMore how much its size would grow

@@ -7,7 +7,8 @@ import java.util.concurrent.atomic.AtomicLongArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells writers which published states may still have readers.
+ * Tells the store's writers which published states may still have readers, so that they know when
+ * memory and pages can be reused (epoch-based reclamation).
  *
  * <p>Each published state has an epoch, a number that only increases. A reader {@linkplain #pin
  * pins} the current epoch, reads the state, and unpins it when done. Memory that became unreachable
@@ -60,7 +61,8 @@ public final class Epochs {
     }
 
     /**
-     * Pins the current epoch. Load the state only after this call. Returns a ticket for unpinning.
+     * Pins the current epoch. Load the state only after this call. Returns a <em>ticket</em>, the
+     * number of the reader's slot, for {@link #unpin}.
      */
     public int pin() {
         long epoch = current.get();
@@ -80,7 +82,7 @@ public final class Epochs {
         }
     }
 
-    /** Returns a ticket. Any thread, but only once. */
+    /** Ends the pin that {@link #pin} returned this ticket for. Any thread, but only once. */
     public void unpin(int ticket) {
         Table table = first;
         int slot = ticket;

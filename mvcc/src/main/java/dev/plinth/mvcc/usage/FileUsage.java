@@ -11,8 +11,9 @@ import dev.plinth.pagestore.ReadTransaction;
 import java.util.function.LongConsumer;
 
 /**
- * Measures the prefixes of a database file, such as a snapshot, without building its index. It
- * reads the newest revisions first, so the first entry of a key is its present state.
+ * Measures the space that each key prefix takes in a database file, such as a snapshot, without
+ * building its index. It reads the newest revisions first, so the first entry of a key is its
+ * present state.
  */
 public final class FileUsage {
     private static final int ENTRIES_PER_REPORT = 4096;
@@ -63,8 +64,8 @@ public final class FileUsage {
     }
 
     /**
-     * A set of keys that stores only a 64-bit hash of each. Among ten million keys, two have the
-     * same one in three of a million files; one live value then counts as history.
+     * A set of keys that stores only a 64-bit hash of each. With ten million keys, the chance of a
+     * collision is three in a million; one live value then counts as history.
      */
     private static final class SeenKeys {
         private long[] slots = new long[1024];

@@ -9,7 +9,8 @@ import java.util.Map;
 import java.util.function.ToLongFunction;
 
 /**
- * Sums up stored revisions per group of keys, in bounded memory. One thread.
+ * Sums up the space of stored revisions per group of keys ({@link PrefixLevels}), in bounded
+ * memory, to show which prefixes fill a database. One thread.
  *
  * <p>If there are more than {@value #GROUPS_MAX} groups, a first pass only finds the large ones,
  * with the algorithm of Misra and Gries, and a second pass counts those. So every figure is exact,

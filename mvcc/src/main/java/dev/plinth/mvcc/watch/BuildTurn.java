@@ -8,15 +8,27 @@ import java.util.concurrent.locks.Lock;
 import java.util.function.IntSupplier;
 
 /**
- * Lets the hubs that share a heap build the events of long revisions one at a time, in the order in
- * which they ask. A hub has the turn only within one call of {@link WatchHub#doWork}, so no client
- * can prolong it. It also limits how many hubs read other history at a time. Any thread.
+ * Limits the heap that the {@link WatchHub}s of several stores in one process use together to build
+ * watch events from history. Any thread.
+ *
+ * <p>A <em>long revision</em> has so many events that it needs much heap. The hubs build those one
+ * at a time, in the order in which they ask: only the hub that has the <em>turn</em> may. It has
+ * the turn only within one call of {@link WatchHub#doWork}, so no client can prolong it.
+ *
+ * <p>A hub reads all other revisions in <em>rounds</em> of a few MiB. A semaphore limits how many
+ * hubs run a round at a time.
  */
 public final class BuildTurn {
-    /** A hub that does not come for its turn may have been closed, so it loses its place. */
+    /**
+     * A hub that does not take its turn within this time may have been closed, so it loses its
+     * place.
+     */
     static final long CLAIM_NANOS = 1_000_000_000L;
 
-    /** Ordinary commits end sooner, so they cost no hub its round. */
+    /**
+     * How long a round waits for its hub's lock before it may give up. Ordinary commits release the
+     * lock sooner.
+     */
     private static final long LOCK_WAIT_MILLIS = 10;
 
     private final SequencedSet<Runnable> waiters = new LinkedHashSet<>();
@@ -74,7 +86,8 @@ public final class BuildTurn {
     }
 
     /**
-     * Takes the turn, or a place in the queue. The caller must then ask again from time to time.
+     * Takes the turn and returns true, or takes a place in the queue and returns false. In that
+     * case, the caller must ask again from time to time.
      *
      * @param waiter stands for the caller, and runs when it is next
      */
@@ -99,6 +112,7 @@ public final class BuildTurn {
         return true;
     }
 
+    /** Gives up the turn, and wakes the first waiter. */
     void release() {
         Runnable next;
         synchronized (this) {

@@ -5,7 +5,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Distinct intervals [low, high), each with a group of watchers. An empty high means no end.
+ * Finds the range watchers whose interval contains a key. It holds distinct intervals [low, high),
+ * each with a group of watchers. An empty high means no end.
  *
  * <p>This is a treap: a search tree by (low, high) that is also a heap by priority, which keeps it
  * balanced whatever the order of insertion. Each node stores the greatest upper end in its subtree,

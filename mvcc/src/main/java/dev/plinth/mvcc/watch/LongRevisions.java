@@ -6,11 +6,16 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The watchers of a hub whose next revision has too many events to be built at any time. They wait
- * until the store has the memory, and then for the {@link BuildTurn}. Only for the syncer's thread.
+ * Queues the watchers of a {@link WatchHub} whose next revision is <em>long</em>: it has so many
+ * events that building them takes much heap. Such watchers wait until their store has that memory,
+ * and then for the {@link BuildTurn}, which lets only one store build a long revision at a time.
+ * Only for the thread that calls {@link WatchHub#doWork}.
  */
 final class LongRevisions {
-    /** The memory may never come back, and a client must not wait in silence for ever. */
+    /**
+     * How long watchers wait for memory before they give up. The memory may never come back, and a
+     * client must not wait in silence for ever.
+     */
     static final long MEMORY_WAIT_NANOS = 30_000_000_000L;
 
     /** The watchers of one interval at one revision. */
@@ -73,7 +78,7 @@ final class LongRevisions {
         waits.removeIf(wait -> wait.watchers.isEmpty());
     }
 
-    /** Ends the oldest wait that can end now. */
+    /** Removes and returns the oldest wait that can end now; null if there is none. */
     @Nullable Due poll(long nowNanos) {
         for (int i = 0; i < waits.size(); i++) {
             Wait wait = waits.get(i);

@@ -2,7 +2,10 @@ package dev.plinth.mvcc.watch;
 
 import org.jspecify.annotations.Nullable;
 
-/** Looks up the pairs that changes replaced. The store implements it. */
+/**
+ * Looks up the key-value pair that a change has replaced, for watchers that ask for {@code
+ * prev_kv}. The store implements it.
+ */
 public interface PreviousPairs {
     /**
      * Adds the pair that the key had before {@code modRevision} to an event. Any thread except the
@@ -15,8 +18,8 @@ public interface PreviousPairs {
     byte[] withPrevious(byte[] event, byte[] key, long modRevision);
 
     /**
-     * The same if the copy is at most {@code addedBytesMax} longer than the event; otherwise null.
-     * The store then copies nothing.
+     * Adds the previous pair to an event, but returns null if that would add more than {@code
+     * addedBytesMax}. The store then copies nothing.
      */
     default byte @Nullable [] withPrevious(
             byte[] event, byte[] key, long modRevision, int addedBytesMax) {

@@ -4,12 +4,19 @@ import java.util.concurrent.locks.Lock;
 import java.util.function.IntSupplier;
 
 /**
- * Takes a hub's lock for its rounds of short revisions. A round gives way to other hubs while a
- * commit has the lock, but only a few in a row do. Otherwise, long commits that follow each other
- * would starve the hub's watchers. Only for the syncer's thread.
+ * Takes a {@link WatchHub}'s lock during a <em>round</em>, in which the hub reads a batch of
+ * history for watchers that are behind. Only for the thread that calls {@link WatchHub#doWork}.
+ *
+ * <p>A round holds one of the permits that the hubs of a process share ({@link BuildTurn}). If a
+ * long commit has the lock and another hub waits for the permit, the round gives up and drops what
+ * it has read. After two such rounds in a row, the next one waits for the lock. Otherwise, long
+ * commits that follow each other would starve the hub's watchers.
  */
 final class RoundLock {
-    /** An even number, so that the hub's two kinds of rounds take turns at waiting. */
+    /**
+     * How many rounds in a row may give up. The hub alternates between two ways of choosing
+     * watchers, so with an even number, both kinds of rounds get to wait for the lock.
+     */
     private static final int DROPS_MAX = 2;
 
     private final Lock lock;
@@ -31,12 +38,15 @@ final class RoundLock {
         return moved;
     }
 
-    /** Call this when no watcher is behind, so that the next laggard's round gives way again. */
+    /** Call this when no watcher is behind, so that the next round may give up again. */
     void forgetDrops() {
         drops = 0;
     }
 
-    /** May wait. If this returns false, the round must end and drop what it has read. */
+    /**
+     * Takes the lock, which may mean waiting. If this returns false, the round must end and drop
+     * what it has read.
+     */
     boolean tryLock(BuildTurn turn) {
         if (drops == DROPS_MAX) {
             lock.lock();

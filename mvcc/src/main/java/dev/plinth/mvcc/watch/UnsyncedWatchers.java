@@ -11,11 +11,13 @@ import java.util.SequencedMap;
 import java.util.Set;
 
 /**
- * The watchers that have fallen behind, in the order in which they are served: all in one queue,
- * and again in a queue for each connection of each user. Guarded by the hub's lock.
+ * Queues the watchers of a {@link WatchHub} that have fallen behind, in the order in which they get
+ * events from the history. Each watcher is in two queues: one for all watchers, and one for its
+ * connection. The second lets users, and the connections of each user, take turns. Guarded by the
+ * hub's lock.
  */
 final class UnsyncedWatchers {
-    /** Whose watchers a stream has. */
+    /** The user and the connection that a watch stream belongs to. */
     record Owner(Object user, Object connection) {}
 
     static final Owner ANYBODY = new Owner(new Object(), new Object());
@@ -56,7 +58,9 @@ final class UnsyncedWatchers {
         }
     }
 
-    /** Its user and its connection keep their places. */
+    /**
+     * Moves a watcher to the end of both its queues. Its user and its connection keep their places.
+     */
     void moveToEnd(Watcher watcher) {
         all.remove(watcher);
         all.add(watcher);
@@ -78,7 +82,10 @@ final class UnsyncedWatchers {
         return withRoom(all, countMax);
     }
 
-    /** The same of the next connection of the next user. Both then go to the end. */
+    /**
+     * The first watchers that can take events, of the next connection of the next user that has
+     * any. That user and that connection then go to the end of their queues.
+     */
     List<Watcher> ofNextClient(int countMax) {
         for (SequencedMap<Object, Set<Watcher>> connections : users.values()) {
             for (Set<Watcher> own : connections.values()) {

@@ -15,8 +15,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WatchEvent {
     /**
-     * Streams that wait for their clients hold events, and pay only for {@link #encoded}. So an
-     * event keeps its previous pair alive only if that adds at most so many times as much.
+     * An event keeps its form with the previous pair only if that pair is at most this many times
+     * as large as {@link #encoded}, and otherwise holds it weakly. Streams that wait for their
+     * clients hold events, but only {@code encoded} counts toward their memory limit.
      */
     private static final int KEPT_RATIO_MAX = 2;
 
@@ -100,7 +101,10 @@ public final class WatchEvent {
         return Objects.requireNonNull(encodedWithPrevious(pairs, Integer.MAX_VALUE));
     }
 
-    /** The same; null if the previous pair would add more than so many bytes. */
+    /**
+     * The event with {@code prev_kv}; null if the previous pair would add more than {@code
+     * addedBytesMax}.
+     */
     byte @Nullable [] encodedWithPrevious(PreviousPairs pairs, int addedBytesMax) {
         byte[] known = knownWithPrevious();
         if (known != null) {
@@ -129,7 +133,10 @@ public final class WatchEvent {
         return (byte[]) (known instanceof WeakReference<?> weak ? weak.get() : known);
     }
 
-    /** The build renames this to {@code encodedWithPrevious}; see {@code OldMethods}. */
+    /**
+     * The form of {@code encodedWithPrevious} that older programs call. The build renames this
+     * method to that name; see {@code OldMethods}.
+     */
     byte[] old$encodedWithPrevious(KeyValueStore store) {
         return encodedWithPrevious(store);
     }

@@ -6,11 +6,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Events sorted by revision, then by the order of changes in it. Immutable and shared between
- * watchers.
+ * A batch of watch events for one response, sorted by revision, then by the order of changes in it.
+ * Immutable and shared between watchers.
  */
 public final class WatchEvents {
-    /** Twice a round of the hub. More events come from one huge revision, which we do not copy. */
+    /**
+     * The largest batch that {@link #joined} copies: twice what the hub reads from the history at a
+     * time. A larger one comes from a single huge revision.
+     */
     private static final int JOINED_BYTES_MAX = 2 << 20;
 
     private final List<WatchEvent> events;
@@ -95,8 +98,8 @@ public final class WatchEvents {
     }
 
     /**
-     * The same; null if the previous pairs would add more than so many bytes. No more than that is
-     * copied.
+     * Each event with its {@code prev_kv}; null if the previous pairs would add more than {@code
+     * addedBytesMax}. No more than that is copied.
      */
     public @Nullable List<byte[]> encodedWithPrevious(PreviousPairs pairs, int addedBytesMax) {
         if (events.size() == 1) {
@@ -116,7 +119,10 @@ public final class WatchEvents {
         return List.of(all);
     }
 
-    /** The build renames this to {@code encodedWithPrevious}; see {@code OldMethods}. */
+    /**
+     * The form of {@code encodedWithPrevious} that older programs call. The build renames this
+     * method to that name; see {@code OldMethods}.
+     */
     List<byte[]> old$encodedWithPrevious(KeyValueStore store) {
         return encodedWithPrevious(store);
     }

@@ -18,6 +18,11 @@ import org.jspecify.annotations.Nullable;
  * client takes only a few words of memory, no matter how far behind it is, and no one has to wait
  * for it.
  *
+ * <p>The thread that calls {@code doWork} is the <em>syncer</em>. It works in <em>rounds</em>, each
+ * of which reads a limited part of the history for some of the watchers that are behind. A revision
+ * whose events take too much heap for a round is <em>long</em>, and is served separately ({@link
+ * LongRevisions}). All others are <em>short</em>.
+ *
  * <p><b>Why events are never lost or duplicated.</b> Everything here happens under one lock. A
  * commit first becomes visible in the store. Then {@link #committed} announces it and advances
  * {@link #revision}. A watcher only counts as in sync if its position is above that revision, so it
@@ -45,8 +50,9 @@ public final class WatchHub {
     private static final int SCANNED_PER_ROUND = 10_000;
 
     /**
-     * How often events may be listed for a further group of watchers at once. Without a limit, one
-     * large delete below many different ranges would fill the heap.
+     * Limits the <em>repeats</em> in one commit or round. An event is a repeat for each group of
+     * watchers, besides the first, that gets it. Without a limit, one large delete below many
+     * different ranges would fill the heap.
      */
     static final int REPEATS_MAX = 1 << 20;
 
@@ -81,7 +87,7 @@ public final class WatchHub {
 
     private volatile Runnable wakeUp = () -> {};
 
-    // See limitEvents.
+    // Limits on the heap for the events of one revision, which limitEvents sets.
     private volatile long commitBytesMax = Long.MAX_VALUE;
     private volatile LongSupplier revisionBytesMax = () -> Long.MAX_VALUE;
     private volatile LongRevisions longRevisions =
@@ -272,7 +278,8 @@ public final class WatchHub {
 
     /**
      * Makes only those watchers fall behind that want a change, so that a compaction cannot cancel
-     * the others. Returns false if it gives up, because too many watchers filter them out.
+     * the others. Returns false if it gives up, because it has looked at too many watchers that do
+     * not want the changes.
      */
     private boolean leaveConcernedToHistory(Changes changes) {
         long passed = 0;
@@ -297,7 +304,10 @@ public final class WatchHub {
         return true;
     }
 
-    /** Returns how many groups besides the first want the change. */
+    /**
+     * Adds the event of change {@code i} to each group that watches its key. Returns the number of
+     * these groups besides the first.
+     */
     private int announce(long newRevision, Changes changes, int i) {
         synced.visit(changes.key(i), addToFound);
         if (found.isEmpty()) {
@@ -422,7 +432,11 @@ public final class WatchHub {
         return roundLock.inRound(longRevisions.turn(), () -> readAndServe(round, wanted, from));
     }
 
-    /** A round that does not get the lock returns 1, so that another one follows. */
+    /**
+     * Reads the history from a revision on, and sends it to the round's watchers. Returns how many
+     * of them made progress. A round that does not get the lock returns 1, so that another one
+     * follows.
+     */
     private int readAndServe(List<Watcher> round, WatcherIndex chosen, long from) {
         BuildTurn turn = longRevisions.turn();
         WatcherIndex wanted = chosen;
@@ -490,7 +504,8 @@ public final class WatchHub {
         try {
             WatcherIndex wanted = indexOf(wait.watchers);
             History.Slice slice = readIntact(wait.revision, wanted, wait.heapBytes);
-            // Null if a snapshot spoilt the measurement. A later round repeats it.
+            // The slice is null if a leader's snapshot has made the measured size wrong. A later
+            // round measures it again.
             return slice == null ? 1 : serveRound(wait.watchers, wanted, slice);
         } finally {
             // By now, the streams have dropped the events or are charged for them.
@@ -518,10 +533,11 @@ public final class WatchHub {
     }
 
     /**
-     * Leaves about half of the intervals in a round whose first revision has too many events, so
-     * that nobody waits or is cancelled for the events of another. Of a single interval, it leaves
-     * the watchers with the same filters. Returns false if all want the same events. Call this with
-     * the lock held.
+     * Removes watchers from a round whose first revision has too many events, so that no watcher
+     * waits or is cancelled because of events that only another one wants. It keeps the watchers of
+     * about half of the intervals. If there is only one interval, it keeps those with the same
+     * filters as the first. Returns false if all want the same events. Call this with the lock
+     * held.
      */
     private static boolean narrow(List<Watcher> round, WatcherIndex wanted, long from) {
         int before = round.size();
@@ -547,7 +563,10 @@ public final class WatchHub {
         return index;
     }
 
-    /** Makes a revision count as compacted. */
+    /**
+     * A slice that reports a revision as compacted, so that the watchers that need it are
+     * cancelled.
+     */
     private static History.Slice lost(long revision) {
         return new History.Slice(List.of(), revision, revision + 1);
     }
@@ -560,7 +579,8 @@ public final class WatchHub {
      * @return null if the events of {@code from} take more than {@code heapBytesMax}
      */
     private History.@Nullable Slice readIntact(long from, WatcherIndex wanted, long heapBytesMax) {
-        // Only under a limit can the events that all filter out do harm.
+        // Events that every watcher filters out only matter if they count toward a limit on the
+        // heap.
         History.Filter filter =
                 heapBytesMax == Long.MAX_VALUE ? (key, _) -> wanted.concerns(key) : wanted::wants;
         for (int scannedMax = SCANNED_PER_ROUND; scannedMax > 0; scannedMax /= 2) {
@@ -578,9 +598,10 @@ public final class WatchHub {
      * Selects the watchers for this round. Returns the position where it begins.
      *
      * <p>Every second round begins at the lowest position, so that watchers at different positions
-     * meet and share the rest of the way. The others belong to one client, and begin at its first
-     * watcher, without those that miss more. So each has its turn, even if such watchers keep
-     * arriving, and however many another client has.
+     * meet and share the rest of the way. The other rounds serve one client at a time. They begin
+     * at the position of that client's first watcher, and leave out its watchers that are further
+     * behind. So each watcher has its turn, even if watchers with old positions keep arriving, and
+     * however many watchers another client has.
      */
     private long choose(List<Watcher> round, WatcherIndex wanted) {
         long lowest = Long.MAX_VALUE;

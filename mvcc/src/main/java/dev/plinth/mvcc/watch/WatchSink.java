@@ -3,11 +3,11 @@ package dev.plinth.mvcc.watch;
 /**
  * Receives the events of one watch stream. The RPC layer implements it, one per stream.
  *
- * <p>Calls come from the apply thread, the syncer's thread and threads that create watchers, but
- * only one at a time. They must not block or call back into the hub. A sink limits how many bytes
- * it buffers. When it is full, it rejects events, and calls {@link WatchStream#resume} once it has
- * room again. Meanwhile the hub keeps the watchers' positions and later reads the events from
- * history.
+ * <p>Calls come from the apply thread, the thread that calls {@link WatchHub#doWork}, and threads
+ * that create watchers, but only one at a time. They must not block or call back into the hub. A
+ * sink limits how many bytes it buffers. When it is full, it rejects events, and calls {@link
+ * WatchStream#resume} once it has room again. Meanwhile the hub keeps the watchers' positions and
+ * later reads the events from history.
  */
 public interface WatchSink {
 

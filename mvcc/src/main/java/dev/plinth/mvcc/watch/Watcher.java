@@ -40,7 +40,10 @@ final class Watcher {
      */
     boolean waitsForRoom;
 
-    /** It is among the {@link LongRevisions}. Only for the syncer's thread. */
+    /**
+     * Whether it waits in {@link LongRevisions} for the memory to build its next revision. Only for
+     * the thread that calls {@link WatchHub#doWork}.
+     */
     boolean waitsForHeap;
 
     Watcher(WatchStream stream, long id, WatchRequest request) {
