@@ -10,9 +10,10 @@ import java.util.regex.Pattern;
 import javax.net.ssl.SSLEngine;
 
 /**
- * Makes an engine send Go's alert for a refused certificate, which is all that the other side
- * learns. BoringSSL chooses the alert by an error number, and without one it sends {@code
- * internal_error}. The JDK's engine always sends {@code certificate_unknown}.
+ * Makes a TLS engine send the same alert as Go when it refuses a certificate, and words received
+ * alerts as Go does. The alert is all that the other side learns. BoringSSL chooses the alert by an
+ * error number, and without one it sends {@code internal_error}. The JDK's engine always sends
+ * {@code certificate_unknown}.
  */
 final class Alerts {
     /** X509_V_ERR_CERT_HAS_EXPIRED gives {@code certificate_expired}. */
@@ -56,7 +57,7 @@ final class Alerts {
         return REMOTE + NAMES.getOrDefault(alert, alert.replace('_', ' '));
     }
 
-    /** What a server throws for a client's certificate. */
+    /** The exception that a server must throw to refuse a client's certificate with Go's alert. */
     static CertificateException ofServer(CertificateException refusal, SSLEngine engine) {
         String rule = String.valueOf(refusal.getMessage());
         if (rule.startsWith(RefusedCertificate.EXPIRED)) {
@@ -66,7 +67,10 @@ final class Alerts {
         return with(isStranger ? NO_ISSUER : REJECTED, refusal, engine);
     }
 
-    /** What a client throws for a server's certificate. Go's clients have one alert for all. */
+    /**
+     * The exception that a client must throw to refuse a server's certificate. Go's clients send
+     * {@code bad_certificate} for every reason.
+     */
     static CertificateException ofClient(CertificateException refusal, SSLEngine engine) {
         return with(REJECTED, refusal, engine);
     }

@@ -25,7 +25,10 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 
-/** Makes Netty's contexts, and tries them out. */
+/**
+ * Builds Netty's {@link SslContext}s for either TLS engine, and tests a certificate with a
+ * handshake in memory.
+ */
 final class Contexts {
     /** gRPC does not check a resumed session's certificate again, so sessions end soon. */
     private static final int CLIENT_SESSION_SECONDS = 60;
@@ -94,7 +97,11 @@ final class Contexts {
         return InsecureTrustManagerFactory.INSTANCE.getTrustManagers()[0];
     }
 
-    /** Makes a handshake in memory, in which both sides show the certificate. */
+    /**
+     * Runs a handshake in memory, in which both sides show the certificate.
+     *
+     * @throws SSLException if the handshake fails
+     */
     static void tryOut(TlsEngine engine, Identity identity, TlsProfile.Offer offer)
             throws SSLException {
         SslContext listening = make(engine, Purpose.SERVER, identity, trustingAll(), offer);
@@ -121,6 +128,7 @@ final class Contexts {
         }
     }
 
+    /** Delivers everything that one side has sent to the other side. */
     private static void pass(EmbeddedChannel from, EmbeddedChannel to) {
         for (Object sent = from.readOutbound(); sent != null; sent = from.readOutbound()) {
             if (to.isOpen()) {
@@ -131,7 +139,7 @@ final class Contexts {
         }
     }
 
-    /** The futures of the handshake report its failure. */
+    /** Ignores exceptions, because the handshake's futures report the failure. */
     private static final class Quiet extends ChannelInboundHandlerAdapter {
         @Override
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {}

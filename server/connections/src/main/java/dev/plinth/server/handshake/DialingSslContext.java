@@ -21,20 +21,29 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSessionContext;
 
 /**
- * TLS for the side that connects. It is a context, because gRPC takes nothing else, but each engine
- * comes from the files as they are now. It also remembers why handshakes fail, which gRPC does not
- * tell a call that waits for a connection.
+ * The TLS context for outgoing connections. It extends {@link SslContext} because gRPC accepts
+ * nothing else, but it creates each engine from the current content of the certificate files. It
+ * also remembers why handshakes fail, which gRPC does not tell a call that waits for a connection.
  *
  * <p>Thread-safe.
  */
 public final class DialingSslContext extends SslContext {
-    /** Servers that have left the cluster never succeed again, so their entries are bounded. */
+    /**
+     * Limits {@link #failures}. Only a success removes an entry, and a server that has left the
+     * cluster never has one.
+     */
     private static final int SERVERS_MAX = 64;
 
     private static final Pattern WITH_PORT = Pattern.compile("([^:]*):(\\d{1,5})");
 
     private final ReloadingTlsContext side;
+
+    /**
+     * The context from the start. It only answers the questions about cipher suites, ALPN and
+     * sessions.
+     */
     private final SslContext first;
+
     private final Consumer<String> onFailure;
     private volatile Runnable onFallback = () -> {};
 
@@ -44,7 +53,7 @@ public final class DialingSslContext extends SslContext {
     /**
      * Creates the context.
      *
-     * @param onFailure learns why a server cannot be reached; not again while the reason stays
+     * @param onFailure is told why a server cannot be reached, but only when the reason changes
      */
     public DialingSslContext(ReloadingTlsContext side, Consumer<String> onFailure)
             throws SSLException {
@@ -53,7 +62,10 @@ public final class DialingSslContext extends SslContext {
         this.onFailure = onFailure;
     }
 
-    /** Sets what to do when a connection has failed that should be tried again at once. */
+    /**
+     * Sets what runs after a handshake with BoringSSL has failed. It should connect again at once,
+     * because that connection gets the JDK's engine; see {@link EngineFallbacks}.
+     */
     public void onFallback(Runnable reconnect) {
         onFallback = reconnect;
     }
@@ -67,7 +79,10 @@ public final class DialingSslContext extends SslContext {
         return failures.values().stream().sorted().toList();
     }
 
-    /** Watches a new connection, whose TLS handler may be added later. Returns the connection. */
+    /**
+     * Adds a handler to a new connection that records the outcome of its handshake. The TLS handler
+     * may be added later. Returns the connection.
+     */
     public <C extends Channel> C watch(C connection) {
         connection.pipeline().addFirst(new AwaitsHandler());
         return connection;
@@ -131,13 +146,16 @@ public final class DialingSslContext extends SslContext {
             failures.clear();
         }
         String before = failures.put(server, message);
-        // Some reasons contain the current time.
+        // The comparison ignores digits, because some reasons contain the current time.
         if (before == null || !before.replaceAll("\\d", "").equals(message.replaceAll("\\d", ""))) {
             onFailure.accept(message);
         }
     }
 
-    /** By the time that the server responds, the TLS handler is there. */
+    /**
+     * Waits for the server's first bytes, by which time the TLS handler exists, and then adds an
+     * {@link Outcome} behind that handler.
+     */
     private final class AwaitsHandler extends ChannelInboundHandlerAdapter {
         @Override
         public void channelRead(ChannelHandlerContext ctx, Object message) {
@@ -155,11 +173,15 @@ public final class DialingSslContext extends SslContext {
     }
 
     /**
-     * Stays until the first data arrives. In TLS 1.3, a server refuses a certificate only after the
-     * client's handshake has succeeded.
+     * Records whether the handshake succeeds. It stays until the first decrypted data arrives,
+     * because in TLS 1.3 a server refuses a certificate only after the client's handshake has
+     * succeeded.
      */
     private final class Outcome extends ChannelInboundHandlerAdapter {
-        /** As {@link #newEngine} has named it. The connection's address may be that of a proxy. */
+        /**
+         * The server's host and port, as passed to {@link #newEngine}. The connection's address may
+         * be that of a proxy.
+         */
         private final String server;
 
         private final SSLEngine engine;

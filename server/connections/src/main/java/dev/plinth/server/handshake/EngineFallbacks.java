@@ -14,14 +14,18 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 
 /**
- * The hosts whose next connection gets the JDK's engine, because their certificate may not suit
- * BoringSSL. A handshake cannot change engines halfway, and when BoringSSL fails we have not seen
- * the certificate. A wrong guess only costs speed, since both engines have the same verifier.
+ * Remembers the hosts whose connections must use the JDK's TLS engine, because their certificate
+ * may not suit BoringSSL. A handshake cannot change engines halfway, and when BoringSSL fails we
+ * have not seen the certificate. So a failure is only a guess, and counts for a few minutes. A
+ * wrong guess only costs speed, since both engines have the same verifier.
  *
  * <p>Thread-safe.
  */
 public final class EngineFallbacks {
-    /** Longer than gRPC's longest pause between two attempts. */
+    /**
+     * How long a host gets the JDK's engine after a failed handshake. This is longer than gRPC's
+     * longest pause between two attempts.
+     */
     private static final Duration SUSPICION = Duration.ofMinutes(3);
 
     private static final int HOSTS_MAX = 4096;
@@ -51,7 +55,10 @@ public final class EngineFallbacks {
         return true;
     }
 
-    /** Notes a successful handshake, whose certificate may confirm the suspicion. */
+    /**
+     * Notes a successful handshake. If its certificate really does not suit BoringSSL, the host
+     * keeps the JDK's engine from now on.
+     */
     public void succeeded(String host, SSLEngine engine) {
         try {
             if (TlsEngine.of(engine) == TlsEngine.JDK

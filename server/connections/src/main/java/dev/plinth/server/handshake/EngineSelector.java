@@ -15,10 +15,11 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the engine for a client that must show a certificate, and then gives way to the TLS
- * handler. BoringSSL may refuse a good certificate, and only the next connection then gets the
- * JDK's engine. gRPC clients and members connect again by themselves, but curl and browsers do not,
- * so they get the JDK's engine at once. The protocols in the first record tell them apart.
+ * Chooses the TLS engine for an accepted connection whose client must show a certificate, and then
+ * replaces itself with the TLS handler. BoringSSL may refuse a good certificate, and only the next
+ * connection then gets the JDK's engine. gRPC clients and members connect again by themselves, but
+ * curl and browsers do not, so they get the JDK's engine at once. The ALPN protocols in the
+ * ClientHello tell these clients apart.
  */
 public final class EngineSelector extends ByteToMessageDecoder {
     private static final int HEADER_BYTES = 5;

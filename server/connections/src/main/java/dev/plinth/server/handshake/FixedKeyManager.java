@@ -9,8 +9,9 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedKeyManager;
 
 /**
- * Always shows the one certificate, with the rest of its file as it is. The JDK's key stores would
- * insist on an ordered chain, and show nothing to a server that names other CAs.
+ * A key manager that always presents the same certificate, followed by the other certificates of
+ * its file in their order. The JDK's key stores would insist on an ordered chain, and present
+ * nothing to a server that names other CAs.
  */
 final class FixedKeyManager extends X509ExtendedKeyManager {
     private static final String ALIAS = "own";

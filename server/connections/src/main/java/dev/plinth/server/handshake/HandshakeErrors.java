@@ -9,7 +9,10 @@ import java.nio.file.NoSuchFileException;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
-/** Turns exceptions into messages for the operator. */
+/**
+ * Turns the exceptions of handshakes, connections and certificate files into messages for the
+ * operator.
+ */
 public final class HandshakeErrors {
     private static final String CLOSED = "the connection was closed";
 

@@ -17,11 +17,15 @@ import javax.net.ssl.X509ExtendedTrustManager;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the other side's certificate during a handshake. The engines add no rules to an extended
- * trust manager, so this one also checks a server's name.
+ * Checks the other side's certificate during a TLS handshake, by the same rules as Go. The TLS
+ * engines leave all checks to an extended trust manager, so this class also checks a server's host
+ * name.
  */
 public class HandshakeVerifier extends X509ExtendedTrustManager {
-    /** For listeners: a client that resumes a session may have a certificate that has expired. */
+    /**
+     * The verifier of a listener. It also runs when a client resumes a session, because the
+     * client's certificate may have expired since.
+     */
     static final class OfClients extends HandshakeVerifier
             implements ResumableX509ExtendedTrustManager {
         OfClients(Authorities authorities, TlsProfile.Trust trust, InstantSource clock) {
@@ -86,7 +90,8 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
     public void checkServerTrusted(X509Certificate[] chain, String method, SSLEngine engine)
             throws CertificateException {
         try {
-            // Port 0 stands for a Unix socket. It has the name of its file, and is on this machine.
+            // Port 0 stands for a Unix socket, whose host name is the name of its file. The server
+            // is on this machine, so a certificate for localhost is accepted too.
             boolean isLocal =
                     engine.getPeerPort() == 0
                             && chain.length > 0
@@ -107,7 +112,7 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String method)
             throws CertificateException {
-        // Only engines tell the host reliably.
+        // This always fails: without an engine, the server's host name is not reliably known.
         verifyServer(chain, null);
     }
 

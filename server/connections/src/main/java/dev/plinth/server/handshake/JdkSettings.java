@@ -8,11 +8,15 @@ import java.security.Security;
  * before their first use of TLS. The libraries leave their user's process alone.
  */
 public final class JdkSettings {
-    /** As in Go. Some people append a whole CA bundle to their certificate. */
+    /**
+     * The largest certificate chain in a handshake, the same as in Go. Some people append a whole
+     * CA bundle to their certificate.
+     */
     static final int CHAIN_BYTES_MAX = 256 << 10;
 
     private static final int CHAIN_LENGTH_MAX = 256;
 
+    /** The system property that records that {@link #apply} has run. */
     private static final String APPLIED = "plinth.tls.ownsProcess";
 
     private JdkSettings() {}

@@ -4,7 +4,10 @@ import dev.plinth.server.x509.Authorities;
 import dev.plinth.server.x509.Identity;
 import java.nio.file.Path;
 
-/** Learns what became of changed files. Called on the thread that sets up a connection. */
+/**
+ * Is told whether a {@link ReloadingTlsContext} has accepted or refused a change of its
+ * certificate, key or CA files. Called on the thread that sets up a connection.
+ */
 public interface ReloadListener {
     /** New connections use this certificate. */
     default void renewed(Identity identity) {}

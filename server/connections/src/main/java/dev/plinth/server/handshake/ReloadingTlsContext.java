@@ -18,7 +18,10 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One side of a kind of connection, with the certificate and the CAs that are in its files now.
+ * Provides the TLS contexts for one side of a connection, such as the listener for clients, or the
+ * connections that a member opens to its peers. Other classes therefore call it a <i>side</i>. It
+ * reads the certificate, key and CA files again for each connection, so renewed files take effect
+ * without a restart.
  *
  * <p>All handshakes share a context until a file changes, so sessions can be resumed until then,
  * and not after their CA was removed. Thread-safe.
@@ -74,8 +77,9 @@ public final class ReloadingTlsContext {
     }
 
     /**
-     * A renewal reaches all members at once, so a bad one must not replace a good certificate. If
-     * the old one breaks a rule too, either the rule does not matter here or nothing is lost.
+     * Throws if a changed certificate must not replace the old one. A renewal reaches all members
+     * at once, so a bad certificate must not replace a good one. If the old one breaks a rule too,
+     * either the rule does not matter here or nothing is lost.
      */
     private void approve(Identity old, Identity changed) throws GeneralSecurityException {
         RefusedCertificate flaw = flaw(changed);

@@ -34,9 +34,10 @@ public enum TlsEngine {
     }
 
     /**
-     * Why a side with this certificate does not use BoringSSL; null if it does. If its own
-     * certificate does not suit, those of the other side were probably made in the same way. The
-     * first call with a suitable one loads the library.
+     * Why a side with this certificate does not use BoringSSL; null if it does. If a side's own
+     * certificate does not suit BoringSSL, the other side's certificates probably do not either,
+     * because they were made in the same way. The first call with a suitable certificate, or with
+     * none, loads the library.
      */
     public static @Nullable String obstacle(@Nullable X509Certificate own) {
         if (own != null && !suitsBoringSsl(own)) {

@@ -7,7 +7,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One side of a kind of connection.
+ * The TLS settings for one side of a connection, such as a listener or a client: which certificate
+ * it shows, which certificates it accepts, and what it offers in a handshake. A {@link
+ * ReloadingTlsContext} turns them into Netty's contexts.
  *
  * @param role whether this side accepts connections or opens them
  * @param certificate this side's certificate, PEM; null for none
@@ -44,7 +46,7 @@ public record TlsProfile(
                     || allowedHosts.stream().anyMatch(names::isOf);
         }
 
-        /** What {@link #allows} demands, for messages. */
+        /** Says why {@link #allows} has refused a certificate, for error messages. */
         public String demand() {
             return allowedNames.isEmpty()
                     ? "it is for none of the allowed hosts " + allowedHosts

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * The last usable content of files that may be replaced at any time.
+ * Keeps the last usable content of certificate, key or CA files, which may be replaced at any time.
  *
  * <p>Each call of {@link #current} reads the files, which are a few kilobytes in the page cache,
  * but only parses them if they have changed. Thread-safe.
@@ -28,7 +28,10 @@ final class WatchedFiles<T> {
         void check(T old, T changed) throws GeneralSecurityException;
     }
 
-    /** A refused certificate may become valid, or its CA trusted, without a change of its file. */
+    /**
+     * How soon refused content is checked again. A refused certificate may become valid, or its CA
+     * trusted, without a change of its file.
+     */
     private static final int RETRY_SECONDS = 5;
 
     private final List<Path> paths;
@@ -42,7 +45,7 @@ final class WatchedFiles<T> {
     private byte[][] refused = {};
     private Instant retry = Instant.MIN;
 
-    /** Whether the present problem has been reported. */
+    /** Whether the files could not be read the last time, which has then been reported. */
     private boolean isUnreadable;
 
     /** Reads the files for the first time, which needs no approval. */
@@ -79,7 +82,10 @@ final class WatchedFiles<T> {
         return contents;
     }
 
-    /** Returns the same object as long as the files do not change, or are unusable. */
+    /**
+     * Returns the parsed content of the files. If they have not changed, or their new content is
+     * unusable, this is the same object as before.
+     */
     synchronized T current() {
         try {
             byte[][] contents = read(paths);
@@ -96,6 +102,10 @@ final class WatchedFiles<T> {
         return value;
     }
 
+    /**
+     * Starts using changed content if it can be parsed and is approved. Otherwise it tells the
+     * listener, once for each content.
+     */
     private void consider(byte[][] contents) {
         boolean isKnown = Arrays.deepEquals(contents, refused);
         if (isKnown && clock.instant().isBefore(retry)) {

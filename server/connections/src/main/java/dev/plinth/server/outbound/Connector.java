@@ -16,22 +16,29 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connects to servers. It tries the ways to a server one after the other, and begins with the one
- * that worked last. Any thread.
+ * Opens connections to servers. A server may be reachable in several <i>ways</i>: through each
+ * address of its host, and through a proxy. This class tries them one after the other, and begins
+ * with the way that worked last. Any thread.
  */
 public final class Connector {
-    /** Servers that have left the cluster are never dialled again, so their entries are bounded. */
+    /**
+     * Limits {@link #worked}, which would otherwise keep servers that have left the cluster for
+     * ever.
+     */
     private static final int SERVERS_MAX = 256;
 
     private final RouteResolver routes;
     private final Sockets sockets;
     private final @Nullable Consumer<String> onBypass;
+
+    /** The way of the last successful connection to each server. */
     private final Map<Endpoint, SocketAddress> worked = new ConcurrentHashMap<>();
 
     /**
      * Creates a connector.
      *
-     * @param onBypass learns why a connection went without its proxy; null to never go without it
+     * @param onBypass is told why the proxy failed, when a direct connection is used instead; null
+     *     to never connect directly if there is a proxy
      */
     public Connector(RouteResolver routes, Sockets sockets, @Nullable Consumer<String> onBypass) {
         this.routes = routes;
@@ -40,12 +47,13 @@ public final class Connector {
     }
 
     /**
-     * Connects. If no way works, the future has the failure of the first one. Cancelling it gives
-     * up the connection. But among several ways, the search still finds the one to begin with next
-     * time. Otherwise a caller with a short time limit would never get past a silent way.
+     * Connects to a server. If no way works, the future has the failure of the first way.
+     * Cancelling the future gives up the connection. But if there are several ways, the search goes
+     * on in the background, to find the way to begin with next time. Otherwise a caller with a
+     * short time limit would never get past an address that does not answer.
      *
      * @param isSecure whether {@code HTTPS_PROXY} counts instead of {@code HTTP_PROXY}
-     * @param setUp runs at most once
+     * @param setUp adds the handlers to the connection; runs at most once
      */
     public Future<Channel> connect(
             Endpoint server, boolean isSecure, EventLoop loop, Sockets.SetUp setUp) {
@@ -62,7 +70,10 @@ public final class Connector {
         private final Promise<Channel> result;
         private final @Nullable SocketAddress favourite;
 
-        /** Each one finds more ways. They wait, because a lookup may take long. */
+        /**
+         * The name lookups that find more ways. Each runs only when the known ways have failed,
+         * because a lookup may take long.
+         */
         private final ArrayDeque<Runnable> lookups = new ArrayDeque<>();
 
         private final ArrayDeque<SocketAddress> ways = new ArrayDeque<>();
@@ -99,6 +110,7 @@ public final class Connector {
             }
         }
 
+        /** Tries the next way, or starts the next lookup, or fails if neither is left. */
         void next() {
             if (result.isDone() && !hasChoice(0)) {
                 return;
@@ -112,7 +124,11 @@ public final class Connector {
             }
         }
 
-        /** Whether there is more than one way, if so many have been taken from the queue. */
+        /**
+         * Whether the server has more than one way, counting failed ones and pending lookups.
+         *
+         * @param taken how many ways the caller has just removed from the queue
+         */
         private boolean hasChoice(int taken) {
             return failure != null || taken + ways.size() + lookups.size() > 1;
         }
@@ -186,8 +202,9 @@ public final class Connector {
     }
 
     /**
-     * A lookup blocks in native code. On an event loop it would stop all connections, and on a
-     * virtual thread it would occupy one of the few carriers.
+     * Runs a name lookup on a new platform thread, because it blocks in native code. On an event
+     * loop it would stop all connections, and on a virtual thread it would occupy one of the few
+     * carriers.
      */
     static void startLookup(Runnable lookup) {
         var _ = Thread.ofPlatform().name("lookup").daemon().start(lookup);

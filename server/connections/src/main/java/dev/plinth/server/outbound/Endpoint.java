@@ -7,7 +7,8 @@ import java.util.Locale;
  * unix} is a Unix domain socket; {@code https} and {@code unixs} require TLS, {@code http} and
  * {@code unix} exclude it. Without a scheme, the client's settings decide.
  *
- * <p>{@link java.net.URI} cannot do this: it finds no host in {@code http://etcd_1:2379}.
+ * <p>{@link java.net.URI} cannot parse these addresses: it finds no host in {@code
+ * http://etcd_1:2379}.
  *
  * @param scheme empty if the user gave none
  * @param address {@code host:port}, or the path of the socket
@@ -46,8 +47,8 @@ public record Endpoint(String scheme, String address) {
     }
 
     /**
-     * Parses an address as etcd's client does, for which the settings also decide whether {@code
-     * unix} has TLS.
+     * Parses an address as etcd's client does: if there are settings for TLS, the scheme {@code
+     * unix} means {@code unixs}.
      *
      * @param hasTls whether the user gave settings for TLS
      * @return an endpoint with a scheme, unless the user gave none
@@ -124,7 +125,10 @@ public record Endpoint(String scheme, String address) {
         return scheme.isEmpty() ? address : scheme + "://" + address;
     }
 
-    /** Host and port, as requests name them. The zone of an IPv6 address is not the server's. */
+    /**
+     * Host and port for the {@code Host} or {@code :authority} header of a request. The zone of an
+     * IPv6 address is left out, because it names an interface of this machine.
+     */
     public String authority() {
         String host = host().replaceFirst("%.*", "");
         return (host.contains(":") ? "[" + host + "]" : host) + ":" + port();

@@ -20,8 +20,9 @@ import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The list of servers for the channel. The channel always gets the whole list, and gets it again
- * after every change, so that it can spread calls over all servers that respond.
+ * The servers of a gRPC channel, which may be replaced at any time. It is the channel's name
+ * resolver. The channel always gets the whole list, and gets it again after every change, so that
+ * it can spread calls over all servers that respond.
  */
 public final class EndpointList extends NameResolver.Factory {
     static final String SCHEME = "endpoints";
@@ -96,8 +97,9 @@ public final class EndpointList extends NameResolver.Factory {
     }
 
     /**
-     * The ways are tried one after the other. Their order differs between programs, to share the
-     * load, but not between lookups. A new order would open new connections.
+     * Puts the addresses of a server into the order in which gRPC will try them. The order differs
+     * between processes, to share the load. It stays the same between lookups, because a new order
+     * would open new connections.
      */
     private static List<SocketAddress> shuffled(List<SocketAddress> ways) {
         // Java's settings decide whether IPv4 or IPv6 comes first.
@@ -163,7 +165,9 @@ public final class EndpointList extends NameResolver.Factory {
             publish(all, groups);
         }
 
-        /** An old list must never replace a newer one. */
+        /**
+         * Passes resolved addresses to the channel, unless the list was replaced during the lookup.
+         */
         private synchronized void publish(List<Endpoint> all, List<EquivalentAddressGroup> groups) {
             Listener2 told = listener;
             if (told != null && all.equals(current())) {

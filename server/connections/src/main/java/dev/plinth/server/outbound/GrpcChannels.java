@@ -48,7 +48,7 @@ public final class GrpcChannels {
     /**
      * Creates the channel without connecting.
      *
-     * @param options sets what does not concern the way to the servers
+     * @param options sets further options of the channel, other than addresses, sockets and TLS
      */
     @SuppressWarnings("deprecation") // only a resolver of our own can change the list at run time
     public ManagedChannel open(EventLoopGroup loops, Consumer<NettyChannelBuilder> options) {
@@ -97,7 +97,7 @@ public final class GrpcChannels {
         return endpoints;
     }
 
-    /** Whether the last connection through a proxy has failed there. */
+    /** Whether the last attempt to connect through a proxy has failed. */
     public boolean failsAtProxy() {
         return proxyFailure != null;
     }

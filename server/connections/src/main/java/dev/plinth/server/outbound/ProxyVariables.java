@@ -30,9 +30,9 @@ public final class ProxyVariables {
     private static final Pattern NETWORK = Pattern.compile("(.+)/(\\d{1,3})");
 
     /**
-     * A proxy. Its text has no password.
+     * A proxy server. Its {@code toString} leaves out the login.
      *
-     * @param variable the one that names it, for messages
+     * @param variable the environment variable that names it, for messages
      * @param scheme {@code http}, {@code https}, {@code socks5} or {@code socks5h}
      * @param host without brackets
      * @param user empty if the proxy needs no login
@@ -70,6 +70,7 @@ public final class ProxyVariables {
         return !value(spelling(isSecure ? "HTTPS_PROXY" : "HTTP_PROXY")).isEmpty();
     }
 
+    /** The variable's name in upper case if that variable has a value, otherwise in lower case. */
     private String spelling(String variable) {
         return value(variable).isEmpty() ? variable.toLowerCase(Locale.ROOT) : variable;
     }
@@ -78,6 +79,10 @@ public final class ProxyVariables {
         return environment.getOrDefault(variable, "").strip();
     }
 
+    /**
+     * Whether a server is reached without a proxy: it is on this machine, or {@code NO_PROXY}
+     * covers it.
+     */
     private boolean isExempt(String host, int port) {
         InetAddress address = CertificateNames.address(host);
         if (host.equals("localhost") || (address != null && address.isLoopbackAddress())) {
@@ -152,7 +157,10 @@ public final class ProxyVariables {
         throw new IOException(variable + " must look like http://[USER:PASSWORD@]HOST[:PORT]");
     }
 
-    /** A plus is no blank here, and a lone % stays as it is. */
+    /**
+     * Decodes the %-escapes in a user name or password. A plus sign is no blank here, and a lone %
+     * stays as it is.
+     */
     private static String decode(@Nullable String text) {
         String escaped = Objects.toString(text, "").replaceAll("%(?!\\p{XDigit}{2})", "%25");
         return URLDecoder.decode(escaped.replace("+", "%2B"), UTF_8);

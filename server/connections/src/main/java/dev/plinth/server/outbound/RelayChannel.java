@@ -18,8 +18,9 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A channel that opens its socket only when it learns the address. gRPC creates a channel before
- * that, and of one type for all servers. But one server may be behind a Unix socket, and another
+ * A Netty channel for gRPC that opens its real socket only when it learns the address, and relays
+ * all data to and from that socket. gRPC creates a channel before it knows the address, and uses
+ * one type of channel for all servers. But one server may be behind a Unix socket, and another
  * behind a proxy.
  *
  * <p>It passes buffers on without copying them, and always reads.

@@ -16,8 +16,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the ways to a server: a Unix socket, the addresses of its host, or a {@link Tunnel} through
- * a proxy. Any thread.
+ * Finds the socket addresses, here called <i>ways</i>, through which a server can be reached: a
+ * Unix socket, the addresses of its host, or a {@link Tunnel} through a proxy. Any thread.
  */
 public final class RouteResolver {
     /** Uses no proxy. */
@@ -123,7 +123,10 @@ public final class RouteResolver {
                 .toList();
     }
 
-    /** A way that only fails when it is tried, for a name that is unknown. */
+    /**
+     * A placeholder for a server or proxy whose name cannot be resolved. Connecting to it fails
+     * with "no such host".
+     */
     static SocketAddress unresolved(Endpoint server, ProxyVariables.@Nullable Proxy proxy) {
         return proxy == null
                 ? InetSocketAddress.createUnresolved(server.host(), server.port())

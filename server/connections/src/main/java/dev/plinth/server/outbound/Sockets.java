@@ -21,10 +21,11 @@ import java.net.UnknownHostException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens a connection on one of the ways that {@link RouteResolver} finds. Any thread.
+ * Opens a socket to one of the addresses that {@link RouteResolver} finds: by TCP, to a Unix
+ * socket, or through a proxy. Any thread.
  *
- * @param tcp the type of socket that suits the event loops
- * @param unix likewise
+ * @param tcp the type of TCP socket that suits the event loops
+ * @param unix the type of Unix socket that suits them
  * @param connectMillis time limit for connecting, and again for a proxy's response; 0 for none
  * @param source local address for TCP; null lets the system choose
  */
@@ -33,13 +34,17 @@ public record Sockets(
         Class<? extends Channel> unix,
         int connectMillis,
         @Nullable InetAddress source) {
-    /** Adds the handlers to a connection that has reached its server. They get its activation. */
+    /**
+     * Adds the handlers to a connection that has reached its server. They then get the event {@code
+     * channelActive}.
+     */
     @FunctionalInterface
     public interface SetUp {
         /** An exception closes the connection. */
         void addHandlers(Channel connection) throws Exception;
     }
 
+    /** Sockets for event loops that use Java's NIO selector. */
     public static Sockets ofSelector(int connectMillis) {
         return new Sockets(
                 NioSocketChannel.class, NioDomainSocketChannel.class, connectMillis, null);
@@ -95,7 +100,10 @@ public record Sockets(
         return way instanceof Tunnel tunnel ? tunnel.failure(failure) : failure;
     }
 
-    /** Waits until the server is reached, and then makes room for the caller's handlers. */
+    /**
+     * Waits until the server is reached, which includes a proxy's handshake, and then replaces
+     * itself with the caller's handlers.
+     */
     private final class Arrival extends ChannelInboundHandlerAdapter {
         private final SocketAddress way;
         private final SetUp setUp;

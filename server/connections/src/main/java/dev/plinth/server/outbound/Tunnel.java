@@ -11,7 +11,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The way to a server through a proxy.
+ * The address of a server that is reached through an HTTP or SOCKS5 proxy. Its <i>entrance</i> is
+ * the proxy, and its <i>exit</i> the server.
  *
  * <p>Plain HTTP gets a tunnel too, although Go would let the proxy forward each request. A proxy's
  * own response could then be taken for a member's, and 403 tells a member that it was removed.
@@ -41,7 +42,10 @@ final class Tunnel extends SocketAddress {
         return InetSocketAddress.createUnresolved(server.host(), server.port());
     }
 
-    /** Like gRPC for Go, this speaks plain text with a proxy whose URL begins with https. */
+    /**
+     * Creates the handler that asks the proxy for the tunnel. Like gRPC for Go, it speaks plain
+     * text even with a proxy whose URL begins with https.
+     */
     ChannelHandler handler(int timeoutMillis) {
         boolean logsIn = !proxy.user().isEmpty();
         ProxyHandler handler;

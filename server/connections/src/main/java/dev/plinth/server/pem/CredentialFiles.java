@@ -13,9 +13,13 @@ import java.util.concurrent.ConcurrentHashMap;
  * class keeps that content. Thread-safe.
  */
 public final class CredentialFiles {
+    /** What a pipe has delivered. If {@code isFinal}, the pipe is never read again. */
     private record Content(byte[] bytes, boolean isFinal) {}
 
-    /** By device and inode. It is static, because a pipe is drained for the whole process. */
+    /**
+     * The content of each pipe that has been read, by device and inode. It is static, because
+     * reading a pipe drains it for the whole process.
+     */
     private static final Map<Object, Content> PIPES = new ConcurrentHashMap<>();
 
     private CredentialFiles() {}

@@ -31,7 +31,12 @@ final class LegacyKeyFormats {
         return (PublicKey) KeyFactory.getInstance("RSA").translateKey(new Public(pkcs1));
     }
 
-    /** PKCS #8 is a version, the name of the curve, and the unchanged SEC 1 key. */
+    /**
+     * Reads an elliptic curve key in SEC 1 by wrapping it in PKCS #8, which consists of a version,
+     * the name of the curve, and the unchanged SEC 1 key. The DER tags are {@code 30} for a
+     * sequence, {@code 04} for bytes, and {@code a0} for the curve within the SEC 1 key; {@code
+     * 020100} is version 0.
+     */
     static PrivateKey ecPrivate(byte[] sec1) throws GeneralSecurityException {
         String key = HexFormat.of().formatHex(sec1);
         for (String curve : CURVES) {

@@ -104,7 +104,10 @@ public record CertificateNames(String common, List<String> hosts, List<InetAddre
                 : addresses.contains(address);
     }
 
-    /** Null for a name. Java alone would also take {@code 10.1} for an address. */
+    /**
+     * Parses a host that is an IP address; null if it is a name. Java alone would also take {@code
+     * 10.1} for an address.
+     */
     public static @Nullable InetAddress address(String host) {
         try {
             return ADDRESS.matcher(host).matches() ? InetAddress.ofLiteral(host) : null;
@@ -114,7 +117,8 @@ public record CertificateNames(String common, List<String> hosts, List<InetAddre
     }
 
     /**
-     * A star stands for exactly one label, the first one. Malformed names only match themselves.
+     * Whether a DNS name of a certificate matches a host. A star stands for exactly one label, the
+     * first one. Malformed names only match themselves.
      */
     private static boolean matches(String pattern, String host) {
         String wanted = host.endsWith(".") ? host.substring(0, host.length() - 1) : host;

@@ -19,7 +19,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules for one certificate, and for a certificate and its issuer. Like Go, they ignore the key
+ * Checks a single X.509 certificate, or a certificate and its issuer, by the same rules as Go. A
+ * check throws {@link RefusedCertificate} if a rule is broken. Like Go, the rules ignore the key
  * usage of a certificate that issues no others, and Netscape's certificate type.
  */
 public final class CertificateRules {
@@ -115,7 +116,10 @@ public final class CertificateRules {
         }
     }
 
-    /** A certificate without extended key usages is good for everything. CAs are checked too. */
+    /**
+     * Checks that the extended key usages of a certificate or a CA allow the purpose. A certificate
+     * without any is good for every purpose.
+     */
     static void checkPurpose(X509Certificate certificate, Purpose purpose)
             throws RefusedCertificate {
         if (certificate.getExtensionValue(EXTENDED_KEY_USAGE) == null) {
@@ -161,7 +165,10 @@ public final class CertificateRules {
         }
     }
 
-    /** An extension without any usage restricts nothing. */
+    /**
+     * Whether the key usages allow signing certificates. An extension in which no usage is set
+     * restricts nothing. Null stands for an unreadable extension.
+     */
     private static boolean allowsSigning(boolean @Nullable [] usages) {
         if (usages == null) {
             return false;

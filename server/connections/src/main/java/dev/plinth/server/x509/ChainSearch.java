@@ -17,8 +17,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One search for a path from a certificate to a root. The other certificates that were shown may be
- * in any order, repeated or unrelated. The rules apply to the root too.
+ * Searches for a valid chain from one certificate to a trusted CA, which is called a root here. The
+ * other certificates that the peer has sent may be in any order, repeated or unrelated. {@link
+ * CertificateRules} apply to the root too.
  */
 final class ChainSearch {
     /** Bounds the work that a stranger can cause with certificates that sign each other. */
@@ -66,6 +67,7 @@ final class ChainSearch {
                 leaf);
     }
 
+    /** Whether a path, which begins with the leaf, can be extended to a root. */
     private boolean canComplete(List<X509Certificate> path) {
         if (path.size() > longest.size()) {
             longest = path;
@@ -87,6 +89,10 @@ final class ChainSearch {
         return false;
     }
 
+    /**
+     * Whether the issuer has signed the path's last certificate, and may be the next one on the
+     * path. If a rule forbids that, this records the {@link #refusal}.
+     */
     private boolean canFollow(List<X509Certificate> path, X509Certificate issuer, boolean isRoot) {
         X509Certificate last = path.getLast();
         // Go compares bytes. X500Principal.equals would ignore case and the type of string.

@@ -33,9 +33,11 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
     }
 
     /**
-     * The same with a faster way to see that the key belongs to the certificate.
+     * Parses the files like the other {@code parse}, with a faster test of whether the key belongs
+     * to the certificate.
      *
-     * @param isPair true only if it does; otherwise the JDK decides
+     * @param isPair returns true only if the key belongs to the certificate; after false, the JDK
+     *     checks it
      */
     public static Identity parse(
             Path file, byte[] certificates, Path keyFile, byte[] key, Predicate<Identity> isPair)
@@ -72,7 +74,8 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
 
     private static boolean match(PublicKey known, PrivateKey secret) {
         if (known instanceof RSAKey one && secret instanceof RSAKey other) {
-            // A signature would take a new process a tenth of a second.
+            // Comparing the moduli is enough. A test signature would take a new process a tenth of
+            // a second.
             return one.getModulus().equals(other.getModulus());
         }
         try {

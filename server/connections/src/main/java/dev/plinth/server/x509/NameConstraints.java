@@ -16,8 +16,9 @@ import org.bouncycastle.asn1.x509.GeneralSubtree;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The names for which a CA may issue certificates. As in Go, constraints apply to alternative names
- * only, never to the subject, and each type of name has its own lists.
+ * Checks the name constraints of a CA, which limit the names for which it may issue certificates.
+ * As in Go, constraints apply to alternative names only, never to the subject, and each type of
+ * name has its own lists.
  */
 final class NameConstraints {
     private static final Set<Integer> TYPES =
@@ -92,7 +93,10 @@ final class NameConstraints {
         return bases.stream().filter(base -> base.getTagNo() == name.getTagNo()).toList();
     }
 
-    /** A wildcard is excluded if one of the hosts that it stands for is. */
+    /**
+     * Like {@link #isIn}, but also true for a wildcard if just one of the hosts that it stands for
+     * is within the constraint. This is the test for excluded names.
+     */
     private static boolean mayBeIn(GeneralName name, GeneralName base) {
         if (name.getTagNo() == GeneralName.dNSName && string(name).startsWith("*.")) {
             String parent = string(base).substring(string(base).indexOf('.') + 1);
@@ -151,7 +155,7 @@ final class NameConstraints {
                 : isInDomain(mailbox.substring(at + 1), base);
     }
 
-    /** URI.getHost would not do: it finds no host with an underscore. */
+    /** The host of a URI. {@code URI.getHost} would not find a host with an underscore. */
     private static String host(String uri) {
         String authority = Objects.requireNonNullElse(URI.create(uri).getAuthority(), "");
         String host = authority.replaceFirst(".*@", "").replaceFirst(":\\d*$", "");

@@ -1,6 +1,9 @@
 package dev.plinth.server.x509;
 
-/** What a certificate is shown for. */
+/**
+ * Whether a certificate is used by the server or by the client of a TLS connection. Each has its
+ * own extended key usage.
+ */
 public enum Purpose {
     SERVER("serverAuth", "1.3.6.1.5.5.7.3.1"),
     CLIENT("clientAuth", "1.3.6.1.5.5.7.3.2");

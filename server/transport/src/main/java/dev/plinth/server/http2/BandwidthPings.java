@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
  * response, the wider. So a long transfer loses nothing. For the connection's event loop.
  */
 final class BandwidthPings {
-    /** What grpc-go puts into these pings. Those that check the connection are empty. */
+    /**
+     * The payload that grpc-go puts into its bandwidth pings. Its keep-alive pings have zeros
+     * instead.
+     */
     static final long CONTENT = 0x0204_1010_090e_0707L;
 
     /**
@@ -31,7 +34,7 @@ final class BandwidthPings {
     private final Ticker clock;
     private final Runnable response;
 
-    /** Set while a ping waits. */
+    /** Sends the delayed answer. Null unless a ping is waiting for its answer. */
     private @Nullable Future<?> timer;
 
     private long respondedNanos;
@@ -60,7 +63,10 @@ final class BandwidthPings {
         return true;
     }
 
-    /** Call this between two frames, when data has been written. */
+    /**
+     * Counts response data that has been written, and answers a waiting ping once there is enough.
+     * Call this only between two frames.
+     */
     void sent(int bytes) {
         sentBytes += bytes;
         if (timer != null && sentBytes >= PAUSE_BYTES) {

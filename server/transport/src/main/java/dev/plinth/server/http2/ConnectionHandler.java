@@ -54,18 +54,21 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Brings the connection closer to its end, like {@link #shutDown}, but does not wait for
-     * endless streams. Call this on the event loop until it returns true. The socket then stays
-     * open until the client or the event loop closes it, because a reset could destroy the last
-     * responses.
+     * Takes the next step toward ending the connection, and returns whether it has ended. Unlike
+     * {@link #shutDown}, this does not wait for endless streams such as watches. Call it on the
+     * event loop until it returns true. The socket then stays open until the client or the event
+     * loop closes it, because a TCP reset could destroy the last responses.
      *
-     * @param isLate whether to stop waiting for the client's confirmation
+     * @param isLate whether to stop waiting for the client to answer the ping that follows GOAWAY
      */
     public boolean drain(boolean isLate) {
         return connection().drain(isLate);
     }
 
-    /** Closes a connection without telling its handlers, which would send something. Any thread. */
+    /**
+     * Closes a connection abruptly. It bypasses the handlers, which would first send something,
+     * such as TLS's closing alert. Any thread.
+     */
     public static ChannelFuture cut(Channel channel) {
         ChannelHandlerContext first = channel.pipeline().firstContext();
         return first == null ? channel.close() : first.close();

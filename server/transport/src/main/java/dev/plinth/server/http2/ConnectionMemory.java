@@ -23,7 +23,9 @@ import org.jspecify.annotations.Nullable;
  * the streams that could free it would stop too. Thread-safe.
  */
 public final class ConnectionMemory {
-    /** The connections of one owner that hold something. Guarded by the memory's lock. */
+    /**
+     * The memory that the connections of one owner hold. Guarded by the enclosing object's lock.
+     */
     private static final class Holdings {
         final Map<ConnectionMeter, Long> connections = new HashMap<>();
         long bytes;
@@ -99,7 +101,10 @@ public final class ConnectionMemory {
         return heldBytes;
     }
 
-    /** Takes note of what a connection holds, and closes connections until all fits. */
+    /**
+     * Records how much a connection holds, and closes connections until the total is within the
+     * limit.
+     */
     void update(ConnectionMeter meter, long bytes) {
         List<ConnectionMeter> victims = List.of();
         synchronized (this) {
@@ -138,6 +143,10 @@ public final class ConnectionMemory {
         }
     }
 
+    /**
+     * Stops counting the largest connection of the owner that holds the most, and returns it. The
+     * caller must close it.
+     */
     @SuppressWarnings("NonAtomicVolatileUpdate") // under the lock
     private ConnectionMeter dropLargest() {
         Holdings largestOwner =
@@ -170,7 +179,7 @@ public final class ConnectionMemory {
         }
     }
 
-    /** The connection has closed, and has freed its memory. */
+    /** Forgets a connection that has closed and freed its memory, or whose meter was replaced. */
     @SuppressWarnings("NonAtomicVolatileUpdate") // under the lock
     synchronized void remove(ConnectionMeter meter) {
         setHeldBytes(meter, 0);

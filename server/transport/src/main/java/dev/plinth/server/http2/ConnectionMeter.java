@@ -15,8 +15,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells the {@link ConnectionMemory} what a connection of any protocol holds. It is the handler
- * next to the socket, and belongs to the event loop.
+ * Measures the memory that one connection holds, whatever its protocol is, and reports it to the
+ * {@link ConnectionMemory}. It is the handler next to the socket, and belongs to the event loop.
  *
  * <p>It sums up a few counters after each read and each flush. While the connection holds little,
  * it allocates nothing, takes no lock and has no timer.
@@ -36,13 +36,18 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
      */
     private static final int OUTPUT_BYTES_MAX = 128 << 10;
 
-    /** What a buffer that waits for the socket may take besides twice its content. */
+    /**
+     * The assumed overhead of each buffer that waits for the socket. While output is backed up, a
+     * buffer whose capacity exceeds twice its content by more than this is copied to a smaller one.
+     */
     private static final int BUFFER_BYTES = 512;
 
     final Channel channel;
     final Object owner;
     final boolean areCallsCharged;
     private final ConnectionMemory memory;
+
+    /** Each supplier returns the memory that one handler of the connection holds. */
     private final List<LongSupplier> parts = new ArrayList<>(2);
 
     /** What complete responses have waiting for the socket beyond {@link #OUTPUT_BYTES_MAX}. */
@@ -82,7 +87,8 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         ConnectionMeter meter = of(connection);
         if (meter != null) {
             meter.parts.add(heldBytes);
-            // What has waited for the handler does not pass here again.
+            // Data that has waited for the new handler does not pass this meter again, so no read
+            // would cause a count.
             connection.eventLoop().execute(meter::count);
         }
     }
@@ -146,7 +152,10 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         count();
     }
 
-    /** Null once the connection has closed. Netty's public methods do not count the buffers. */
+    /**
+     * Netty's queue of unsent buffers; null once the connection has closed. Netty's public methods
+     * do not tell how many buffers it has.
+     */
     private @Nullable ChannelOutboundBuffer output() {
         return channel.unsafe().outboundBuffer();
     }
@@ -156,6 +165,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         return output != null && !output.isEmpty();
     }
 
+    /** Adds up the connection's memory, and reports it if it has changed. */
     void count() {
         if (isRemoved || isCut) {
             return;
@@ -191,7 +201,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         return isCut;
     }
 
-    /** Any thread. */
+    /** Closes the connection because of its memory, and drops what it still reads. Any thread. */
     void cut() {
         isCut = true;
         var _ = ConnectionHandler.cut(channel);

@@ -1,13 +1,14 @@
 package dev.plinth.server.http2;
 
 /**
- * The rules for the clients of a listener.
+ * The HTTP/2 limits and keep-alive times for the connections of one listener.
  *
  * @param streamsMax maximum number of concurrent streams on a connection
  * @param pingPauseNanos disconnect clients that send pings more often than this; 0 allows any rate
  * @param silenceNanos how long a client may be silent before the server sends a ping; 0 for ever
  * @param pingResponseNanos how long to wait for the response to that ping; 0 to send none
- * @param hasNarrowStreams whether a client may send only little of a request until it is expected
+ * @param hasNarrowStreams whether each stream starts with a receive window of 64 KiB instead of 1
+ *     MiB, which {@link ServerStream#expect} widens later
  * @param onStreamsMax runs on the event loop when a connection reaches {@code streamsMax}
  */
 public record ConnectionSettings(

@@ -28,9 +28,9 @@ final class FloodGuard {
     static final int UNREAD_RESPONSES_MAX = 10_000;
 
     /**
-     * How much the server reads after it has ended a connection. If it read nothing, the kernel
-     * would spend much time on a receive buffer full of small packets. Only a client that sends
-     * large ones gets this far, and that client may wait.
+     * How many bytes the server reads and discards after it has ended a connection. If it read
+     * nothing, the kernel would spend much time on a receive buffer full of small packets. Only a
+     * client that sends large packets reaches this limit, and its full buffer costs little.
      */
     static final long DISCARDED_BYTES_MAX = 16 << 20;
 
@@ -91,7 +91,10 @@ final class FloodGuard {
         }
     }
 
-    /** Counts bytes that came after the end. Returns whether to read more of them. */
+    /**
+     * Counts bytes that have arrived after the server ended the connection. Returns whether to go
+     * on reading and discarding them.
+     */
     boolean mayDiscard(int bytes) {
         discardedBytes += bytes;
         return discardedBytes < DISCARDED_BYTES_MAX;

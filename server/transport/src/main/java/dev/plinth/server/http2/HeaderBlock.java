@@ -14,7 +14,7 @@ public final class HeaderBlock {
     /** The same for the name {@code :status}, which is entry 8 of HPACK's static table. */
     private static final int LITERAL_STATUS = 8;
 
-    /** That entry itself: {@code :status: 200}. */
+    /** Refers to entry 8 as a whole, which is {@code :status: 200}. */
     private static final int STATUS_200 = 0x88;
 
     /** A length starts with seven bits. If all are set, more groups of seven bits follow. */
@@ -24,7 +24,10 @@ public final class HeaderBlock {
 
     final byte[] bytes;
 
-    /** Where the last header starts if clients should keep it in their table; otherwise -1. */
+    /**
+     * The offset of the last header if clients should add that header to their HPACK table;
+     * otherwise -1. See {@link Builder#buildWithFrequent}.
+     */
     final int frequentAt;
 
     private HeaderBlock(byte[] bytes, int frequentAt) {

@@ -44,8 +44,9 @@ final class Http2FrameReader {
                 throws Http2Exception;
 
         /**
-         * Whether data is welcome on this stream. Otherwise, a frame is refused only once, as a
-         * whole.
+         * Whether the stream is open and its request has not ended. Only then is an incomplete DATA
+         * frame passed on in parts, so that an unwelcome frame is refused once and not for each
+         * part.
          */
         boolean awaitsData(int streamId);
 
@@ -136,7 +137,10 @@ final class Http2FrameReader {
         }
     }
 
-    /** Reads the header of an incomplete frame, if its payload can be passed on in parts. */
+    /**
+     * Consumes the header of an incomplete DATA frame and returns true, if its payload can be
+     * passed on in parts. Otherwise it consumes nothing.
+     */
     private boolean beginsData(ByteBuf in) {
         if (in.readableBytes() < FRAME_HEADER_LENGTH || block != null) {
             return false;
@@ -167,7 +171,10 @@ final class Http2FrameReader {
         in.setIndex(end, limit);
     }
 
-    /** How many bytes the next frame lacks, or its header as long as that is incomplete. */
+    /**
+     * How many bytes the next frame still lacks; at most 0 if it is complete. While its header is
+     * incomplete, this counts only the bytes that the header lacks.
+     */
     private static int missingBytes(ByteBuf in) throws Http2Exception {
         int bytes = in.readableBytes();
         if (bytes < FRAME_HEADER_LENGTH) {

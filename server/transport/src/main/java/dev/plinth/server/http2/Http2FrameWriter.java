@@ -59,7 +59,10 @@ final class Http2FrameWriter {
         }
     }
 
-    /** Call this if the client makes its header table smaller than usual. */
+    /**
+     * Stops using the client's HPACK table. Call this if the client makes that table smaller than
+     * the default.
+     */
     void giveUpTable() {
         owesTableSize |= usesTable;
         usesTable = false;
@@ -116,7 +119,10 @@ final class Http2FrameWriter {
         dataRoom(streamId, length).writeBytes(bytes, length);
     }
 
-    /** Extends the last frame if it has data of the same stream. Clients pay for each frame. */
+    /**
+     * Returns a buffer to which the caller must append so much data. If the last frame has data of
+     * the same stream, this extends that frame, because each frame costs the client time.
+     */
     private ByteBuf dataRoom(int streamId, int length) {
         ByteBuf present = out;
         if (present == null
@@ -130,7 +136,10 @@ final class Http2FrameWriter {
         return bufferWithRoom(length).setMedium(dataAt, present.getUnsignedMedium(dataAt) + length);
     }
 
-    /** Takes over a buffer that has room for a frame's header before its data. */
+    /**
+     * Sends a buffer from {@link ServerStream#newChunk} as one DATA frame, without a copy. The
+     * frame's header goes into the room before the data, and the channel releases the buffer.
+     */
     void wholeChunk(int streamId, ByteBuf chunk) {
         int end = chunk.writerIndex();
         int length = chunk.readableBytes();

@@ -9,8 +9,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * gRPC's rules for pings: the server pings a silent client, and does not let a client ping too
- * often. For the connection's event loop.
+ * Applies gRPC's keep-alive rules to a connection: the server pings a silent client, and
+ * disconnects a client that pings too often. For the connection's event loop.
  */
 final class KeepAlive {
     /** How many pings may come too early before the connection ends. */
@@ -76,8 +76,8 @@ final class KeepAlive {
     }
 
     /**
-     * Counts a ping of the client. It is always allowed one after the server has sent a part of a
-     * response, because clients measure the bandwidth that way.
+     * Counts a ping of the client. A client may always send one ping after each part of a response,
+     * because clients measure the bandwidth that way.
      *
      * @param turnsTaken changes whenever the server sends a part of a response
      * @throws Http2Exception if the client pings too often

@@ -1,6 +1,9 @@
 package dev.plinth.server.http2;
 
-/** How many more bytes the client may send on a stream or a connection. */
+/**
+ * HTTP/2's flow control for incoming data: counts how many more bytes the client may send on a
+ * stream or a connection. For the connection's event loop.
+ */
 final class ReceiveWindow {
     /** How much of a request may wait until the server reads it. */
     static final int STREAM_BYTES = 1 << 20;
@@ -18,15 +21,21 @@ final class ReceiveWindow {
     static final int CONNECTION_BYTES = 4 << 20;
 
     /**
-     * How much more may wait on the streams of a connection whose responses the client does not
-     * read.
+     * The most request bytes of one connection that may be parked. Bytes are parked when their
+     * stream's response is stalled because the client does not read it. They then no longer count
+     * against the connection's window.
      */
     static final int PARKED_BYTES_MAX = 16 << 20;
 
     private final int size;
+
+    /** How many bytes the client may still send. */
     private int open;
 
-    /** Bytes that were consumed since the client was last told; negative if it was told ahead. */
+    /**
+     * The bytes that the server has consumed since its last window update. Negative if {@link
+     * #expect} has granted bytes in advance.
+     */
     private int freed;
 
     private boolean isHeld;
@@ -59,7 +68,10 @@ final class ReceiveWindow {
         isHeld = true;
     }
 
-    /** Returns what the client must be granted so that it can send this many bytes at once. */
+    /**
+     * Ends a {@link #hold}, and widens the window so that the client can send this many bytes at
+     * once. Returns the increment for the window update; 0 if none is needed.
+     */
     int expect(int bytes) {
         isHeld = false;
         int granted = Math.max(0, bytes - open);

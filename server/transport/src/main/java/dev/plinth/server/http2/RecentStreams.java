@@ -17,7 +17,7 @@ final class RecentStreams {
         return newest;
     }
 
-    /** The client has opened a stream above all others. */
+    /** Records that the client has opened a stream whose number is above all earlier ones. */
     void open(int streamId) {
         long steps = ((long) streamId - newest) / 2;
         opened = (steps < Long.SIZE ? opened << steps : 0) | 1;
@@ -25,12 +25,17 @@ final class RecentStreams {
         newest = streamId;
     }
 
-    /** The client knows that it must send no more on this stream. */
+    /**
+     * Records that the client knows of the stream's end, so that further frames on it are errors.
+     */
     void finish(int streamId) {
         finished |= bit(streamId);
     }
 
-    /** The server has reset this stream, and ignores what is still on its way. */
+    /**
+     * Records that the server has reset the stream, so that frames which are still on their way are
+     * ignored.
+     */
     void excuse(int streamId) {
         opened |= bit(streamId);
         finished &= ~bit(streamId);

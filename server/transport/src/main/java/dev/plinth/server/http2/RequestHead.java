@@ -21,19 +21,23 @@ public final class RequestHead {
      */
     static final int BYTES_MAX = 1 << 20;
 
-    /** Headers of this size are part of the heap that the limit of streams allows for each. */
+    /**
+     * Headers up to this size need no limit of their own, because the limit of concurrent streams
+     * already allows this much heap for each stream.
+     */
     static final int USUAL_BYTES_MAX = 4 << 10;
 
     /**
-     * How much more than that all open streams of a connection may have together. A handler keeps
-     * its headers, and with HPACK a few hundred bytes on the wire can stand for a megabyte.
+     * The most header bytes beyond {@link #USUAL_BYTES_MAX} that all open streams of a connection
+     * may have together. A handler keeps its headers, and with HPACK a few hundred bytes on the
+     * wire can stand for a megabyte.
      */
     static final int EXTRA_BYTES_MAX = 8 << 20;
 
     /** What HPACK counts for a header besides its name and value. */
     private static final int FIELD_BYTES = 32;
 
-    /** What the objects of a header take beyond that. */
+    /** The heap that the objects of one header take, in addition to the size that HPACK counts. */
     private static final int OBJECT_BYTES = 96;
 
     private static final int USUAL_FIELDS_MAX = 16;
@@ -81,7 +85,7 @@ public final class RequestHead {
         return bytes;
     }
 
-    /** About what a copy of the headers takes. */
+    /** Estimates the heap that a copy of the headers takes. */
     int heapBytes() {
         return bytes + OBJECT_BYTES * size;
     }

@@ -7,9 +7,9 @@ import io.netty.buffer.ByteBuf;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The parts of a response that are not framed yet. Any thread adds to it, and the event loop takes
- * from it, under this object's lock. {@link ServerStream} extends this class, which saves each call
- * an object.
+ * The queue of one HTTP/2 stream's response: the headers and data that have been written, but not
+ * yet turned into frames. Any thread adds to it, and the event loop takes from it, under this
+ * object's lock. {@link ServerStream} extends this class, which saves each call an object.
  *
  * <p>Short messages are encoded into arrays, and share one when they wait together. Long ones are
  * in Netty's pooled memory, so that clients that do not read cannot fill the heap. Bytes that many
@@ -30,7 +30,7 @@ abstract sealed class SendQueue permits ServerStream {
     /** Replaces {@link #READY_BYTES} after {@link #keepShort}. */
     static final int SHORT_READY_BYTES = 1 << 10;
 
-    /** What is left to do after {@link #drain}. */
+    /** What the queue still has to send after {@link #drain}. */
     enum Rest {
         NOTHING,
         DATA,
@@ -59,7 +59,10 @@ abstract sealed class SendQueue permits ServerStream {
             array = new byte[capacity];
         }
 
-        /** Has no room left, so nothing is written to the array. */
+        /**
+         * Wraps an array that others may share. The part counts as full, so that nothing is
+         * appended to it.
+         */
         Bytes(byte[] shared, int start) {
             this.array = shared;
             this.start = start;
@@ -82,14 +85,18 @@ abstract sealed class SendQueue permits ServerStream {
     /** Ends a response that has no trailers. */
     private static final class End extends Part {}
 
-    /** Changes only together with {@link #bytes}, and before it, so that readers see it. */
+    /**
+     * The queue is ready while it holds fewer bytes than this. It is written before the volatile
+     * {@link #bytes}, which makes it visible to threads without the lock.
+     */
     private int readyBytes;
 
     private boolean isKeptShort;
     private @Nullable Part first;
     private @Nullable Part last;
 
-    // A whole short response, in the place of parts.
+    // A response that was added in one step is kept here instead of in three parts, which saves
+    // their objects.
     private @Nullable HeaderBlock wholeHeaders;
     private byte @Nullable [] wholeBody;
     private @Nullable HeaderBlock wholeTrailers;
@@ -100,7 +107,7 @@ abstract sealed class SendQueue permits ServerStream {
     /** Whether the event loop knows that there are parts. */
     private boolean isAnnounced;
 
-    /** Written with the lock held. */
+    /** The bytes of data in the queue. Written with the lock held. */
     private volatile long bytes;
 
     /** Whether the queue has been too full since it last became ready. */
@@ -122,8 +129,9 @@ abstract sealed class SendQueue permits ServerStream {
     }
 
     /**
-     * From now on, the queue is ready only while it takes next to no memory. Once it was full, it
-     * must become empty, because the last byte of a part keeps all of that part.
+     * Lowers the limit of {@link #isReady} to {@link #SHORT_READY_BYTES} from now on. Once the
+     * queue has reached that limit, it becomes ready again only when it is empty, because the last
+     * unsent byte of a part keeps the whole part in memory.
      */
     public final synchronized void keepShort() {
         isKeptShort = true;
@@ -176,7 +184,10 @@ abstract sealed class SendQueue permits ServerStream {
         }
     }
 
-    /** If the encoder fails, nothing is added. */
+    /**
+     * Encodes an item of {@code length} bytes into the queue. If the encoder throws, nothing is
+     * added.
+     */
     synchronized <T> void add(T item, int length, ServerStream.Encoder<T> encoder) {
         if (isComplete) {
             return;
@@ -203,10 +214,10 @@ abstract sealed class SendQueue permits ServerStream {
     }
 
     /**
-     * Takes over the buffer.
+     * Adds a buffer, which the queue releases.
      *
-     * @param isWholeFrame whether it fills a record, with a frame's header in the room before its
-     *     data
+     * @param isWholeFrame whether it is a full chunk from {@link ServerStream#newChunk}, which has
+     *     room for a frame's header before its data
      */
     synchronized void add(ByteBuf content, boolean isWholeFrame) {
         if (isComplete || !content.isReadable()) {
@@ -235,7 +246,10 @@ abstract sealed class SendQueue permits ServerStream {
         wasFull |= sum >= readyBytes;
     }
 
-    /** Returns whether the caller must tell the event loop that there are parts. */
+    /**
+     * Marks the waiting parts as known to the event loop. Returns true if there are parts that it
+     * did not know of, so that the caller must wake it.
+     */
     synchronized boolean announce() {
         if (isAnnounced || first == null) {
             return false;

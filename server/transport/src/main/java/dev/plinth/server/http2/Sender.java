@@ -32,14 +32,23 @@ final class Sender implements Runnable {
     /** Streams whose turn came while the connection's window was closed. They go first. */
     private final StreamList awaitingWindow = new StreamList();
 
-    /** The streams that other threads have reported. Guarded by this object's lock. */
+    /**
+     * The streams that other threads have passed to {@link #wake}. Guarded by this object's lock.
+     */
     private List<ServerStream> woken = new ArrayList<>();
 
     /** Whether a call of {@link #run} is pending. Written with the lock held. */
     private volatile boolean isDue;
 
+    /**
+     * An empty list that is swapped with {@link #woken}, so that taking those streams allocates
+     * nothing.
+     */
     private List<ServerStream> spare = new ArrayList<>();
+
+    /** How many more bytes of data the client accepts on this connection. */
     private long window = DEFAULT_WINDOW_SIZE;
+
     private int initialStreamWindow = DEFAULT_WINDOW_SIZE;
     private boolean isRunning;
     private long turnsTaken;
@@ -87,11 +96,15 @@ final class Sender implements Runnable {
         }
     }
 
-    /** Saves the tasks that would call {@link #run}, because the caller will do that soon. */
+    /**
+     * Announces that the caller will soon call {@link #run} itself, so that no task has to be
+     * scheduled for it.
+     */
     void expectRun() {
         var _ = becomeDue();
     }
 
+    /** Marks a run as pending. Returns false if one was pending already. */
     private synchronized boolean becomeDue() {
         boolean wasDue = isDue;
         isDue = true;
@@ -206,7 +219,10 @@ final class Sender implements Runnable {
         spare = taken;
     }
 
-    /** Returns how much data the stream has sent. */
+    /**
+     * Writes the next frames of a stream, with at most one chunk of data, and queues the stream
+     * again if it has more. Returns how many bytes of data it has written.
+     */
     private int takeTurn(ServerStream stream) {
         turnsTaken++;
 

@@ -33,7 +33,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     private static final String SHUTDOWN = "graceful_stop";
 
-    /** The objects of a stream and its handler, without the headers. */
+    /** The estimated heap for the objects of a stream and its handler, without the headers. */
     private static final int STREAM_BYTES = 2 << 10;
 
     private enum State {
@@ -64,7 +64,10 @@ final class ServerConnection implements Http2FrameReader.Listener {
     private final ReceiveWindow window = new ReceiveWindow(ReceiveWindow.CONNECTION_BYTES);
     private State state = State.OPEN;
 
-    /** Whether {@link #drain} ends the connection. */
+    /**
+     * Whether {@link #drain} has begun. That method then ends the connection, and the close of the
+     * last stream does not.
+     */
     private boolean isDrained;
 
     private final RecentStreams recent = new RecentStreams();
@@ -84,7 +87,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
     /** Null if the connection's memory is not limited. */
     private final @Nullable ConnectionMeter meter;
 
-    /** Sends the server's settings. */
+    /** Creates the connection's state, and sends the server's settings to the client. */
     ServerConnection(
             ChannelHandlerContext ctx, ConnectionSettings settings, RequestHandler requests) {
         Ticker clock = ((AbstractScheduledEventExecutor) ctx.executor()).ticker();
@@ -150,7 +153,8 @@ final class ServerConnection implements Http2FrameReader.Listener {
             recent.open(streamId);
         }
         try {
-            // Even a block that is of no use changes the table for the next ones.
+            // The headers of a refused stream must be decoded too, because they change the HPACK
+            // table for later requests.
             head.decode(streamId, block);
             if (isNew) {
                 open(streamId, endsStream);
@@ -190,7 +194,10 @@ final class ServerConnection implements Http2FrameReader.Listener {
         }
     }
 
-    /** Counts only this many bytes for a stream whose call the memory budget charges. */
+    /**
+     * See {@link ServerStream#chargedExcept}. It sets the stream's share of the {@link
+     * ConnectionMemory} to this many bytes.
+     */
     void chargedExcept(ServerStream stream, int bytes) {
         if ((meter == null || meter.areCallsCharged) && !stream.isClosed) {
             setUncharged(stream, bytes);
@@ -307,6 +314,9 @@ final class ServerConnection implements Http2FrameReader.Listener {
         return streams.get(streamId);
     }
 
+    /**
+     * Records that the listener has consumed bytes of a request, and reopens the windows for them.
+     */
     void consumed(ServerStream stream, int bytes) {
         if (stream.isClosed) {
             return;
@@ -363,7 +373,12 @@ final class ServerConnection implements Http2FrameReader.Listener {
         }
     }
 
-    /** Resets a stream because of what its client has sent. */
+    /**
+     * Resets a stream because of what its client has sent.
+     *
+     * @param weight as how many useless frames the {@link FloodGuard} counts this
+     * @throws Http2Exception if the client has exceeded that guard's limit
+     */
     private void refuse(int streamId, Http2Error reason, int weight) throws Http2Exception {
         floodGuard.count(weight);
         floodGuard.countResponse(channel().isWritable());
@@ -534,6 +549,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         state = State.ENDED;
     }
 
+    /** Closes all streams and the socket at once. */
     private void cut() {
         end();
         var _ = ConnectionHandler.cut(channel());

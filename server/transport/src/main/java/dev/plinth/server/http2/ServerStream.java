@@ -19,7 +19,9 @@ import org.jspecify.annotations.Nullable;
  * the {@link ConnectionMemory}.
  */
 public final class ServerStream extends SendQueue {
-    /** So much data makes a frame that fills a TLS record. */
+    /**
+     * The most data in a chunk. With its frame's header, such a chunk exactly fills a TLS record.
+     */
     public static final int CHUNK_BYTES_MAX = Http2FrameWriter.RECORD_BYTES - FRAME_HEADER_LENGTH;
 
     /** Writes an item into an array. */
@@ -66,7 +68,7 @@ public final class ServerStream extends SendQueue {
      */
     long sendCredit;
 
-    /** How much data it has sent. */
+    /** The bytes of data that this stream has sent. */
     long sentBytes;
 
     boolean hasRequestEnded;
@@ -79,7 +81,7 @@ public final class ServerStream extends SendQueue {
     /** Whether the client may go on with its request after the end of the response. */
     boolean readsAfterResponse;
 
-    /** The next one in its bucket of a {@link StreamTable}. */
+    /** The next stream in the same bucket of the {@link StreamTable}. */
     @Nullable ServerStream sameBucket;
 
     // The stream's place in a StreamList.
@@ -239,8 +241,10 @@ public final class ServerStream extends SendQueue {
     }
 
     /**
-     * Counts the data that the client has taken: that of this stream while its own window is
-     * closed, and otherwise that of the whole connection. Only on the event loop.
+     * A counter that grows while the client reads, for detecting a client that has stopped. While
+     * this stream's window is closed, it is the data sent on this stream. Otherwise the stream may
+     * only be waiting for its turn, and it is the data sent on the whole connection. Only on the
+     * event loop.
      */
     public long takenBytes() {
         return isStalled ? sentBytes : connection.sender().sentBytes();

@@ -28,22 +28,27 @@ public interface StreamListener {
     default void draining() {}
 
     /**
-     * Whether a connection that drains waits for this stream, because it will end by itself.
+     * Whether a connection that is being drained should wait for this stream to end. That is false
+     * for streams that may never end, such as watches.
      *
-     * @param isLate whether a quick one would have ended by now
+     * @param isLate whether the drain has lasted so long that a quick call would have ended
      */
     default boolean isAwaited(boolean isLate) {
         return true;
     }
 
-    /** For a request that is answered without reading its body. */
+    /**
+     * Returns a listener that discards the request's body, for a request that is answered without
+     * it.
+     */
     static StreamListener discarding(ServerStream stream) {
         return discarding(stream, () -> {});
     }
 
     /**
-     * Responds with only headers. If the body has a known length, that waits for its end, because
-     * curl loses the status or hangs if a response interrupts its upload.
+     * Responds with only headers, and returns a listener that discards the body. If the body has a
+     * declared length, the response is sent only after the body's end, because curl loses the
+     * status or hangs if a response interrupts its upload.
      */
     static StreamListener refusing(ServerStream stream, RequestHead head, HeaderBlock response) {
         Runnable respond =

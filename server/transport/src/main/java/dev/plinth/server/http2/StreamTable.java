@@ -8,9 +8,15 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
-/** The open streams of a connection, by their numbers. A stream costs no allocation. */
+/**
+ * A hash table of the open streams of a connection, by their numbers. The streams themselves are
+ * the links, so adding a stream allocates no entry. For the connection's event loop.
+ */
 final class StreamTable {
-    /** Clients choose the numbers, so they must not know which ones share a bucket. */
+    /**
+     * The random multiplier of the hash function. Clients choose the stream numbers, so they must
+     * not know which numbers share a bucket.
+     */
     private final int scatter = ThreadLocalRandom.current().nextInt() | 1;
 
     private @Nullable ServerStream[] buckets = new ServerStream[8];

@@ -14,31 +14,44 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
  * that does not use TLS. Belongs to the event loop.
  */
 final class TlsBacklog extends ChannelInboundHandlerAdapter {
+    /** The content type of a TLS record with handshake messages. */
     private static final byte HANDSHAKE = 22;
+
     private static final int HEADER_BYTES = 5;
 
-    /** The first message has its type and three bytes of length behind the record's header. */
+    /**
+     * Where the three bytes with the ClientHello's length begin: after the record's header and the
+     * message's type.
+     */
     private static final int HELLO_LENGTH_AT = HEADER_BYTES + 1;
 
     private static final int HELLO_LENGTH_END = HELLO_LENGTH_AT + 3;
 
-    /** A longer first message ends the connection. */
+    /** The server closes a connection whose ClientHello is longer. */
     private static final int HELLO_BYTES_MAX = 64 << 10;
 
-    /** How much of the connection has been searched for the length of its first message. */
+    /** How many of the connection's first bytes {@link #findHello} has seen. */
     private int startBytes;
 
-    /** The server gets a buffer for all of that message as soon as it knows the length. */
+    /**
+     * The declared length of the ClientHello; 0 after the handshake. The server allocates a buffer
+     * of this size as soon as it knows the length.
+     */
     private int helloBytes;
 
     // The unfinished record. Both are 0 between records.
     private int recordBytes;
     private int recordLength;
 
-    /** The complete records since the last one that brought data. */
+    /**
+     * The size of the complete records that have arrived since TLS last passed on decrypted data.
+     */
     private long silentBytes;
 
-    /** One byte of an unfinished record keeps the buffer of its read. */
+    /**
+     * The capacity of the latest read's buffer. Even one byte of an unfinished record keeps that
+     * whole buffer in memory.
+     */
     private int readBufferBytes;
 
     /** The handler that tells this one about decrypted data. Add it when the handshake is done. */
@@ -58,7 +71,10 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
         };
     }
 
-    /** The parts of a handshake message are kept as records, and also put together. */
+    /**
+     * The estimate. Complete records count twice, because TLS keeps the parts of a handshake
+     * message both as records and joined.
+     */
     long heldBytes() {
         return Math.min(helloBytes, HELLO_BYTES_MAX)
                 + 2 * silentBytes

@@ -8,13 +8,14 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call as its service sees it, whether it has come over gRPC, as JSON, or from another service.
+ * One remote procedure call, as the service that handles it sees it. The call may have come over
+ * gRPC, through the JSON gateway, or from another service in this process.
  *
  * <p>Any thread may use it. Its methods neither wait for the client nor call the {@link Listener}
  * themselves, and do nothing once the call is over.
  */
 public abstract class Call {
-    /** Takes the calls of a method. */
+    /** Starts the calls of one method, and returns a listener for each. */
     @FunctionalInterface
     public interface Handler {
         /** Runs on the call's {@link Call#loop}, and must not block. */
@@ -23,24 +24,38 @@ public abstract class Call {
 
     /** Whether there is memory for a request that has announced its length. */
     public enum Memory {
-        /** The client must not send more of it, until {@link Call#memoryChanged}. */
+        /**
+         * The request waits for memory. The client must not send more of it until {@link
+         * Call#memoryChanged}.
+         */
         AWAITED,
-        /** Its array may be allocated early, and is filled as the bytes arrive. */
+        /**
+         * The memory is reserved. The request's array may be allocated early, and is filled as the
+         * bytes arrive.
+         */
         RESERVED,
-        /** It may arrive, but takes only as much as has arrived. */
+        /**
+         * No memory is reserved. The request may arrive, but its array is allocated only when it is
+         * complete.
+         */
         UNRESERVED
     }
 
-    /** Is told what happens, on the call's {@link Call#loop}. No method may block. */
+    /**
+     * Receives the requests and other events of a call, on the call's {@link Call#loop}. No method
+     * may block.
+     */
     public interface Listener {
         /** For a call that has ended at its start. */
         Listener NONE = (_, _, _) -> {};
 
         /**
-         * A request on a socket has announced its length.
+         * Reports that the prefix with a request's length has arrived on a socket. Returns whether
+         * the request has memory.
          *
-         * @param connectionBytes counts what arrives on its connection; null if the call needs
-         *     nothing more from its client to go on
+         * @param connectionBytes counts the bytes that arrive on the call's connection, which shows
+         *     whether the client is still sending; null if the call needs nothing more from its
+         *     client to go on
          */
         default Memory announced(int length, @Nullable LongSupplier connectionBytes) {
             return Memory.UNRESERVED;
@@ -54,6 +69,7 @@ public abstract class Call {
             return new byte[length];
         }
 
+        /** Where a request of this length must begin in the array from {@link #arrayFor}. */
         default int offsetFor(int length) {
             return 0;
         }
@@ -67,7 +83,7 @@ public abstract class Call {
         /** {@link Call#isReady} may have become true. */
         default void ready() {}
 
-        /** Its connection will end soon, and the client will continue on another one. */
+        /** The call's connection will end soon, and the client will continue on another one. */
         default void draining() {}
 
         /** The call is over, in whichever way. Called once, and last. */
@@ -92,7 +108,10 @@ public abstract class Call {
         return headers;
     }
 
-    /** What the owner of the connection knows about its other end. All of its calls share it. */
+    /**
+     * The object with which the server describes the connection's other end. All calls of the
+     * connection share it, and this module does not look at it.
+     */
     public final Object client() {
         return client;
     }
@@ -100,18 +119,16 @@ public abstract class Call {
     /** The thread of the call's connection. */
     public abstract Executor loop();
 
-    /**
-     * Runs a short task on the {@link #loop}, after what that is doing now, unless it has stopped.
-     */
+    /** Queues a short task on the {@link #loop}. The task is dropped if the loop has stopped. */
     public final void later(Runnable task) {
         try {
             loop().execute(task);
         } catch (RejectedExecutionException _) {
-            // It has closed its connections, and so ended their calls.
+            // The loop has stopped. It has closed its connections, and so ended their calls.
         }
     }
 
-    /** Asks for so many more requests. None arrives without this. */
+    /** Allows this many more request messages to reach the listener. It gets none without this. */
     public abstract void request(int messages);
 
     /** Changes what {@link Listener#announced} has returned for the request that is arriving. */
@@ -120,7 +137,10 @@ public abstract class Call {
     /** Tells the client that the call is accepted. The first message does that too. */
     public void sendHeaders() {}
 
-    /** Sends a message, and releases it. What it refers to may change once this returns. */
+    /**
+     * Sends a message, and releases it. The bytes that the message refers to may change once this
+     * returns.
+     */
     public abstract void sendMessage(EncodableMessage message);
 
     /** Sends the only message, and ends the call with success. */
@@ -136,17 +156,18 @@ public abstract class Call {
     public abstract boolean isReady();
 
     /**
-     * From now on, {@link #isReady} only holds while the unsent messages take next to no memory.
-     * For a caller that must account for the rest. Returns false if this kind of call cannot do so.
+     * Makes {@link #isReady} false from now on whenever more than about 1 KiB is unsent. This is
+     * for a caller that has to account for the memory of unsent messages. Returns false if this
+     * kind of call does not support it.
      */
     public boolean keepQueueShort() {
         return false;
     }
 
     /**
-     * A number that changes by about as much as the client takes of the responses. While the call
-     * only waits for its turn on a busy connection, that includes the responses of other calls.
-     * Only on the {@link #loop}.
+     * A counter that changes by about as many bytes as the client reads of the responses, for
+     * detecting a client that has stopped reading. While the call only waits for its turn on a busy
+     * connection, it includes the responses of other calls. Only on the {@link #loop}.
      */
     public long takenBytes() {
         return 0;

@@ -24,15 +24,16 @@ final class CallHeaders {
     private static final int TIMEOUT_DIGITS_MAX = 8;
 
     /**
-     * Most binary values in one header, where a proxy has joined them by commas. Checking one takes
-     * some twenty bytes of the heap for a single comma.
+     * The most values in one binary header, where a proxy has joined them with commas. Without a
+     * limit, each comma that a client sends would take some twenty bytes of the heap.
      */
     static final int JOINED_VALUES_MAX = 8;
 
     private CallHeaders() {}
 
     /**
-     * No service reads binary headers, but etcd refuses a malformed one.
+     * Checks that a binary header, whose name ends in {@code -bin}, is in base64. No service reads
+     * such headers, but etcd refuses a malformed one.
      *
      * @throws IllegalArgumentException if the header is binary, and not in base64
      */

@@ -16,14 +16,18 @@ import org.jspecify.annotations.Nullable;
  */
 final class Deadlines implements Runnable {
     /**
-     * The pause after a look at all calls, for each of them. So looking takes little of the time.
+     * After a scan of all calls, the next scan waits this long for each call. So scans take only a
+     * small part of the loop's time, however many calls there are.
      */
     private static final long PAUSE_NANOS_PER_CALL = 1000;
 
     private final EventLoop loop;
     private final Ticker clock;
 
-    /** In no order. Each call knows its place. */
+    /**
+     * The calls with a deadline, in no order. Each stores its index in {@link
+     * GrpcCall#deadlinePlace}.
+     */
     private final List<GrpcCall> calls = new ArrayList<>();
 
     private @Nullable Future<?> timer;
@@ -37,7 +41,7 @@ final class Deadlines implements Runnable {
         connection.closeFuture().addListener(_ -> stopTimer());
     }
 
-    /** Any thread. */
+    /** The time on the event loop's clock. Any thread. */
     long nowNanos() {
         return clock.nanoTime();
     }
@@ -56,6 +60,9 @@ final class Deadlines implements Runnable {
         }
     }
 
+    /**
+     * Makes sure that a scan runs at this deadline, or at the end of the pause if that is later.
+     */
     private void lookAt(long deadlineNanos) {
         long nanos = Math.max(deadlineNanos, pauseEndNanos);
         if (timer == null || nanos < timerNanos) {
@@ -72,6 +79,10 @@ final class Deadlines implements Runnable {
         }
     }
 
+    /**
+     * Scans all calls, ends those that are past their deadline, and sets the timer for the next
+     * one.
+     */
     @Override
     public void run() {
         timer = null;

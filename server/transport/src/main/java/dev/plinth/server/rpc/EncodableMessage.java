@@ -4,7 +4,10 @@ import java.io.IOException;
 import java.io.OutputStream;
 import org.jspecify.annotations.Nullable;
 
-/** A response that encodes itself. */
+/**
+ * A response message that a {@link Call} can send. It knows its size, and writes its own bytes to
+ * where the transport needs them.
+ */
 public interface EncodableMessage {
     int size();
 
@@ -15,7 +18,8 @@ public interface EncodableMessage {
     void writeTo(OutputStream target) throws IOException;
 
     /**
-     * The end of a long message, if that is encoded already and never changes. It is not copied.
+     * The array with the last bytes of a long message, if they are encoded already and never
+     * change; otherwise null. The transport sends that array without copying it.
      */
     default byte @Nullable [] sharedEnd() {
         return null;

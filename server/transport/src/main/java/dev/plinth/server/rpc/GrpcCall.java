@@ -10,8 +10,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call on an HTTP/2 stream. The thread that sends a message also encodes it. The response of a
- * unary call is passed to the event loop as a whole, when the call is closed.
+ * A gRPC call on an HTTP/2 stream. This class sends the responses, and its superclass reads the
+ * requests. The thread that sends a message also encodes it. The response of a unary call is passed
+ * to the event loop as a whole, when the call is closed.
  */
 final class GrpcCall extends IncomingCall {
     /** Longer timeouts are cut to this, so that no sum overflows. */
@@ -21,7 +22,7 @@ final class GrpcCall extends IncomingCall {
     private @Nullable Deadlines deadlines;
     long deadlineNanos;
 
-    /** Belongs to {@link Deadlines}. */
+    /** This call's index in the list of {@link Deadlines}, which maintains it. */
     int deadlinePlace;
 
     // Guarded by this object's lock.
@@ -43,7 +44,7 @@ final class GrpcCall extends IncomingCall {
         super(entry, headers, client, stream, isGzip);
     }
 
-    /** Call this before {@link #start}. */
+    /** Sets the call's deadline. Call this before {@link #start}. */
     void expireAfter(long nanos, Deadlines all) {
         deadlines = all;
         deadlineNanos = all.nowNanos() + Math.min(nanos, TIMEOUT_NANOS_MAX);
@@ -60,7 +61,9 @@ final class GrpcCall extends IncomingCall {
         return deadlines == null ? Long.MAX_VALUE : deadlineNanos - deadlines.nowNanos();
     }
 
-    /** Returns false if the call has ended before. */
+    /**
+     * Marks the call as cancelled, without sending anything. Returns false if it has ended before.
+     */
     private synchronized boolean cancel(Status status) {
         if (end != null) {
             return false;
@@ -224,7 +227,10 @@ final class GrpcCall extends IncomingCall {
         return stream.takenBytes();
     }
 
-    /** Clients of etcd resume a watch after this error, and do not repeat a write. */
+    /**
+     * Resets the stream with INTERNAL_ERROR, after which etcd's clients resume a watch and do not
+     * repeat a write.
+     */
     @Override
     public void evict(Status status) {
         LOG.log(

@@ -24,13 +24,19 @@ public final class GrpcRequests implements RequestHandler {
     private static final int METHOD_NOT_ALLOWED = 405;
     private static final int UNSUPPORTED_MEDIA_TYPE = 415;
 
-    /** Longer headers are not kept for the next call. */
+    /** Headers up to this size are kept in {@link #latest}. */
     private static final int SHARED_HEADER_BYTES_MAX = 4 << 10;
 
     private final MethodTable methods;
     private final Object client;
     private final @Nullable RequestHandler others;
+
+    /**
+     * The headers of the previous call. The next call shares this object if its headers are the
+     * same.
+     */
     private Headers latest = Headers.NONE;
+
     private @Nullable Deadlines deadlines;
 
     /**
@@ -109,7 +115,10 @@ public final class GrpcRequests implements RequestHandler {
         return value == null ? AsciiString.EMPTY_STRING : value;
     }
 
-    /** Such as {@code application/grpc+proto}. */
+    /**
+     * Whether a content type is gRPC's in another spelling, or with a suffix as in {@code
+     * application/grpc+proto}.
+     */
     private static boolean isGrpcVariant(AsciiString type) {
         int length = GRPC.length();
         return type.regionMatches(true, 0, GRPC, 0, length)

@@ -16,7 +16,7 @@ final class GzippedMessage implements EncodableMessage {
 
     private final byte[] bytes;
 
-    /** The caller still has to release the plain message. */
+    /** Compresses a message. The caller still has to release the plain one. */
     GzippedMessage(EncodableMessage plain) throws IOException {
         ByteArrayOutputStream packed = new ByteArrayOutputStream();
         try (OutputStream out = new FastGzip(packed)) {
@@ -25,7 +25,10 @@ final class GzippedMessage implements EncodableMessage {
         bytes = packed.toByteArray();
     }
 
-    /** It runs on the thread that responds, for which other calls may be waiting. */
+    /**
+     * Uses the fastest level, because it runs on the thread that responds, for which other calls
+     * may be waiting.
+     */
     private static final class FastGzip extends GZIPOutputStream {
         FastGzip(OutputStream target) throws IOException {
             super(target);

@@ -50,7 +50,10 @@ public final class Headers {
                         && name.equals(CallHeaders.TIMEOUT));
     }
 
-    /** Whether a request has just these headers. */
+    /**
+     * Whether a request has exactly these headers in this order, apart from its pseudo-headers and
+     * its timeout.
+     */
     boolean areThoseOf(RequestHead head) {
         int at = 0;
         for (int i = 0; i < head.size(); i++) {
@@ -89,7 +92,7 @@ public final class Headers {
         return of(kept);
     }
 
-    /** About how much memory they take. */
+    /** Estimates the memory that the headers take. */
     public int bytes() {
         int bytes = 0;
         for (AsciiString text : texts) {

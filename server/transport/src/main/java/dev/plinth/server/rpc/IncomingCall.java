@@ -17,9 +17,10 @@ import java.util.zip.GZIPInputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The half of a {@link GrpcCall} that reads. It cuts the body into messages, and passes on as many
- * as the handler has asked for. The client may send more only for the bytes of those, and not while
- * a message waits for memory. The state belongs to the connection's event loop.
+ * The half of a {@link GrpcCall} that reads requests. It splits the stream's body into gRPC
+ * messages, and passes on as many as the handler has asked for. The flow-control window reopens
+ * only for the bytes of those messages, and stays closed while a message waits for memory. The
+ * state belongs to the connection's event loop.
  *
  * <pre>
  *  +----------------+------------+---------+
@@ -27,16 +28,17 @@ import org.jspecify.annotations.Nullable;
  *  +----------------+------------+---------+
  * </pre>
  *
- * <p>A complete message goes from the socket's buffer to its final array, and so does most of one
- * that has its memory. Only other bytes are copied twice.
+ * <p>A message that arrives in one frame is copied once, from the socket's buffer to its final
+ * array. So is most of a message whose memory is reserved. All other bytes first wait in {@link
+ * KeptBytes}, and are copied twice.
  */
 abstract class IncomingCall extends Call implements StreamListener {
     static final int PREFIX_BYTES = 5;
     static final Logger LOG = System.getLogger(GrpcCall.class.getName());
 
     /**
-     * A message gets its array when one part in this many has arrived. Otherwise, a few bytes and a
-     * reset would make the event loop allocate and clear megabytes.
+     * The array for a message is allocated only after an eighth of the message has arrived.
+     * Otherwise, a few bytes and a reset would make the event loop allocate and clear megabytes.
      */
     private static final int ARRAY_PARTS = 8;
 
@@ -50,8 +52,12 @@ abstract class IncomingCall extends Call implements StreamListener {
     private @Nullable KeptBytes kept;
     private ByteBuf frame = Unpooled.EMPTY_BUFFER;
 
+    /** How many more messages the handler has asked for. */
     private long wanted;
+
+    /** Whether the client has ended its stream, and the listener has not been told yet. */
     private boolean isEndPending;
+
     private boolean isReading;
 
     /** The length of the message whose prefix has been read; otherwise -1. */
@@ -60,7 +66,10 @@ abstract class IncomingCall extends Call implements StreamListener {
     private boolean isCompressed;
     private Memory memory = Memory.UNRESERVED;
 
-    /** How many bytes of that message the window and the listener know about. */
+    /**
+     * How many bytes of the current message have been reported to the flow control and the
+     * listener.
+     */
     private int countedBytes;
 
     // Where that message goes, and how much of it is there.
@@ -146,7 +155,10 @@ abstract class IncomingCall extends Call implements StreamListener {
         });
     }
 
-    /** Keeps only what has arrived of the message. Nothing is behind it, since it is incomplete. */
+    /**
+     * Frees the array of an incomplete message, and moves the bytes that have arrived back to
+     * {@link #kept}. That keeps their order, because no later bytes can be waiting.
+     */
     private void giveUpArray() {
         if (array != null) {
             keep(Unpooled.wrappedBuffer(array, offset, filledBytes));
@@ -177,7 +189,10 @@ abstract class IncomingCall extends Call implements StreamListener {
         }
     }
 
-    /** On a stream of requests, one byte can keep the buffer of many earlier messages. */
+    /**
+     * Counts the unused room in the buffers of {@link #kept} toward the connection's memory. On a
+     * stream of requests, one waiting byte can keep the buffer of many earlier messages.
+     */
     private void countSpareRoom() {
         if (kept != null && !method().getType().clientSendsOneMessage()) {
             stream.chargedExcept(kept.spareBytes());
@@ -211,6 +226,7 @@ abstract class IncomingCall extends Call implements StreamListener {
         countSpareRoom();
     }
 
+    /** Reads what has arrived of the next message. Returns true if the message was complete. */
     private boolean readMessage() {
         if (length < 0 && !readPrefix()) {
             return false;
@@ -266,6 +282,10 @@ abstract class IncomingCall extends Call implements StreamListener {
         return kept != null && kept.size() > 0 ? kept.takeByte() : frame.readUnsignedByte();
     }
 
+    /**
+     * Reads the prefix of the next message, and announces the message to the listener. Returns
+     * false if the prefix is incomplete, or if it is invalid, which ends the call.
+     */
     private boolean readPrefix() {
         if (unreadBytes() < PREFIX_BYTES) {
             return false;

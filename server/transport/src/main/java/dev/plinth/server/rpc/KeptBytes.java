@@ -5,8 +5,9 @@ import io.netty.buffer.ByteBufAllocator;
 import java.util.ArrayDeque;
 
 /**
- * Bytes of requests that have to wait. They are packed into buffers of their own, because a slice
- * would keep the frames of other requests in memory.
+ * A queue for the request bytes that an {@link IncomingCall} has received, but cannot pass on yet.
+ * It copies them into buffers of its own, because a slice of the socket's buffer would keep the
+ * frames of other requests in memory. For the connection's event loop.
  */
 final class KeptBytes {
     private static final int CHUNK_BYTES_MIN = 256;

@@ -59,7 +59,10 @@ final class MessageWriter {
         }
     }
 
-    /** As a channel, it takes stored pairs without a detour through an array. */
+    /**
+     * Splits a long message into the chunks of a stream. It is also a channel, so that key-value
+     * pairs can be copied from the store's memory without a detour through an array.
+     */
     private static final class Chunks extends OutputStream implements WritableByteChannel {
         private final ServerStream stream;
         private final byte @Nullable [] sharedEnd;

@@ -2,5 +2,5 @@ package dev.plinth.server.rpc;
 
 import io.grpc.MethodDescriptor;
 
-/** A method, and what takes its calls. */
+/** A gRPC method that the server offers, with the handler that starts its calls. */
 public record ServedMethod(MethodDescriptor<?, ?> descriptor, Call.Handler handler) {}
