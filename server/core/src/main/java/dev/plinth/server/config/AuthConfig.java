@@ -5,11 +5,12 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Passwords and tokens.
+ * The settings for authentication: tokens, password hashes and the initial root password.
  *
  * @param tokens the type of tokens and its options, as in {@code --auth-token}
  * @param tokenNanos how long an unused simple token is valid
- * @param rootPasswordFile with the password that switches authentication on; null for none
+ * @param rootPasswordFile the file with root's password, with which the member switches
+ *     authentication on at its start; null for none
  */
 public record AuthConfig(
         String tokens, long tokenNanos, long bcryptCost, @Nullable Path rootPasswordFile) {

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The continuous backup.
+ * The settings of the continuous backup, from the {@code --backup-} flags.
  *
  * @param url empty for no backup; the other values are then unchecked
  * @param keyFile null if the backup is not encrypted

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param pingGapNanosMin shortest allowed time between two pings from a client
  * @param pingIntervalNanos time between two pings to a client; 0 for none
  * @param pingTimeoutNanos how long to wait for the response to a ping
- * @param asksForAutoTls also if a given certificate overrules it
+ * @param asksForAutoTls whether {@code --auto-tls} is set, even if a given certificate overrules it
  * @param auditLog the file that records the calls; null for none
  * @param isFair whether clients get fair shares
  */

@@ -39,7 +39,7 @@ import org.snakeyaml.engine.v2.nodes.SequenceNode;
  * looks like one of them.
  */
 public final class ConfigFile {
-    /** Not available in a file. */
+    /** The flags that a config file cannot set. */
     private static final Set<String> COMMAND_LINE_ONLY =
             Set.of(
                     "raft-read-timeout",
@@ -50,7 +50,7 @@ public final class ConfigFile {
                     "take-over",
                     "version");
 
-    /** These have a special error message. */
+    /** The keys whose invalid values get etcd's special error message for URLs. */
     private static final Set<String> URL_KEYS =
             Set.of(
                     "listen-peer-urls",
@@ -94,6 +94,7 @@ public final class ConfigFile {
 
     private static final String DISCOVERY_CLIENT = "discovery-config.client";
 
+    /** The nested maps of the file. For each, the flag that each of its keys sets. */
     private static final Map<String, Map<String, String>> SECTIONS =
             Map.of(
                     "client-transport-security",
@@ -374,8 +375,9 @@ public final class ConfigFile {
     }
 
     /**
-     * Our own durations have a unit, as on the command line. Files for earlier releases have
-     * nanoseconds, so a number still works, unless it is so small that it must mean another unit.
+     * Reads a duration flag that etcd does not have. Its value has a unit, as on the command line.
+     * Files for earlier releases have nanoseconds, so a number still works, unless it is so small
+     * that it must mean another unit.
      */
     private String ownDuration(GoFlag flag, Node node) {
         if (!(node instanceof ScalarNode scalar)) {

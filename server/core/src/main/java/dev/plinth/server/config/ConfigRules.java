@@ -141,7 +141,9 @@ public final class ConfigRules {
         return log;
     }
 
-    /** The value of a flag that etcd also accepts without one. */
+    /**
+     * The value of a flag, or {@code otherwise} if it is empty, which etcd accepts for these flags.
+     */
     private String textOr(String flag, String otherwise) {
         String text = flags.text(flag);
         return text.isEmpty() ? otherwise : text;
@@ -246,7 +248,10 @@ public final class ConfigRules {
                 "--discovery-endpoints must not contain empty endpoints");
     }
 
-    /** Templates of configuration files spell the default out, which etcd treats as not given. */
+    /**
+     * Whether {@code --initial-cluster} has its default value. Templates of configuration files
+     * spell the default out, which etcd treats as not given.
+     */
     private boolean hasDefaultCluster() {
         return flags.text("initial-cluster").equals("default=http://localhost:2380");
     }
@@ -289,7 +294,9 @@ public final class ConfigRules {
     }
 
     /**
-     * Whoever limits the entries for slow followers expects a snapshot beyond that, as from etcd.
+     * Whether slow followers get old entries from the log's files. With {@code auto}, they do
+     * unless the operator has limited the entries for slow followers, and so expects a snapshot
+     * beyond that limit, as from etcd.
      */
     private boolean catchesUpFromDisk() {
         return flags.isAuto("catch-up-from-disk")
@@ -421,8 +428,8 @@ public final class ConfigRules {
     }
 
     /**
-     * In most of these flags, 0 selects the default. A negative batch interval or limit selects the
-     * smallest one.
+     * Reads the settings of the log and the database. In most of these flags, 0 selects the
+     * default. A negative batch interval or limit selects the smallest one.
      */
     private ServerConfig.Storage storage() {
         long quota = flags.number("quota-backend-bytes");
@@ -439,7 +446,8 @@ public final class ConfigRules {
                 (int) Math.min(compactionBatch <= 0 ? 1000 : compactionBatch, 1 << 20),
                 pause <= 0 ? 10_000_000L : pause,
                 flags.bool("unsafe-no-fsync"),
-                // A new cluster gives up what the others had, so it may also give up a log's end.
+                // A forced new cluster loses the entries that only other members had, so it may
+                // also accept a log whose end is missing.
                 flags.bool("allow-lost-log") || flags.bool("force-new-cluster"),
                 flags.bool("strict-storage"),
                 flags.bool("memory-mlock"),

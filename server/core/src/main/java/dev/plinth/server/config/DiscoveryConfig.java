@@ -5,8 +5,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a member without a log finds the others, if not by {@code --initial-cluster}. Each component
- * has the value of a {@code --discovery-} flag.
+ * The settings with which a new member finds the others through DNS or a discovery service, instead
+ * of {@code --initial-cluster}. Each component has the value of a {@code --discovery-} flag.
  *
  * @param v2Proxy the value of {@code --proxy}
  * @param v2Url the value of {@code --discovery}

@@ -8,7 +8,7 @@ import java.util.stream.Stream;
 /**
  * The feature gates of etcd 3.7, and which of them are on.
  *
- * @param given what the flags say
+ * @param given the gates that the flags set explicitly, with their values
  */
 public record FeatureGates(Map<Gate, Boolean> given) {
     /** How mature a feature is. The groups AllAlpha and AllBeta switch all features of a stage. */

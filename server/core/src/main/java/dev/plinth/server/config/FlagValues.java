@@ -78,7 +78,8 @@ public final class FlagValues {
                 formerNames.add(flag.name());
                 gates.put(gate, value);
             }
-            // A limit that a second one replaced without a word would be missed only in a flood.
+            // This flag may be repeated, and its values add up. If the last value silently replaced
+            // the others, the operator would notice that only in a flood.
             case GoFlag.Standing.Active() when flag.name().equals("client-limits") ->
                     given.merge(flag.name(), value, (first, next) -> first + ";" + next);
             case GoFlag.Standing.Active() -> given.put(flag.name(), value);
@@ -113,10 +114,12 @@ public final class FlagValues {
         return keyNotes;
     }
 
+    /** The old names, such as those with {@code experimental-}, under which flags were given. */
     public Set<String> formerNames() {
         return formerNames;
     }
 
+    /** The given flags that etcd accepts but ignores. */
     public Set<String> ignoredNames() {
         return ignoredNames;
     }

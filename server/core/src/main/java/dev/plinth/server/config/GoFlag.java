@@ -48,8 +48,9 @@ public record GoFlag(
         }
     }
 
-    /** What a flag does. */
+    /** Whether a flag has an effect of its own, has none, or stands for another setting. */
     public sealed interface Standing {
+        /** An ordinary flag, which has an effect. */
         record Active() implements Standing {}
 
         /**
@@ -77,6 +78,7 @@ public record GoFlag(
         record GateAlias(String gate) implements Standing {}
     }
 
+    /** The name of the environment variable that sets this flag. */
     public String variable() {
         return "ETCD_" + name.toUpperCase(java.util.Locale.ROOT).replace('-', '_');
     }

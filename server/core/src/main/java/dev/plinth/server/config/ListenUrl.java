@@ -48,7 +48,10 @@ public record ListenUrl(
         return urls.stream().flatMap(url -> url.served().stream()).map(ListenUrl::text).toList();
     }
 
-    /** This secure URL, with a listener that also serves the URL without TLS. */
+    /**
+     * Returns a copy of this TLS URL whose listener also serves {@code plainUrl}, which has the
+     * same address without TLS.
+     */
     ListenUrl sharedWith(ListenUrl plainUrl) {
         return new ListenUrl(scheme, host, port, text, plainUrl);
     }

@@ -4,7 +4,8 @@ import dev.plinth.text.GoDuration;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The periodic tasks.
+ * The settings of a member's periodic tasks: automatic compaction, corruption checks and the
+ * downgrade check.
  *
  * @param mode {@code --auto-compaction-mode}, as it was given
  * @param retention {@code --auto-compaction-retention}, as it was given

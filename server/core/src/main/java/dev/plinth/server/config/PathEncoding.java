@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  * U+FFFD, so such a path would name another file, and a member would start without its data.
  */
 public final class PathEncoding {
-    /** How the flags end whose values may contain paths. */
+    /** The endings of the names of those flags whose values may contain paths. */
     private static final List<String> ENDINGS =
             List.of(
                     "-dir",

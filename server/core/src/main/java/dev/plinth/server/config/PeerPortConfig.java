@@ -1,13 +1,15 @@
 package dev.plinth.server.config;
 
 /**
- * The connections between members.
+ * The settings for the connections between members.
  *
  * @param readTimeoutNanos how long a connection may be silent
  * @param writeTimeoutNanos how long a write may take
  * @param snapshotBytesPerSecond rate limit for sending a snapshot; 0 for none
- * @param isSnapshotRateFixed otherwise the main store's goes faster while writes do not suffer
- * @param asksForAutoTls also if a given certificate overrules it
+ * @param isSnapshotRateFixed whether the operator has set that rate; if not, the main store sends
+ *     faster as long as writes do not slow down
+ * @param asksForAutoTls whether {@code --peer-auto-tls} is set, even if a given certificate
+ *     overrules it
  */
 public record PeerPortConfig(
         long readTimeoutNanos,

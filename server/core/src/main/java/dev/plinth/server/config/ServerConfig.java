@@ -13,8 +13,10 @@ import org.jspecify.annotations.Nullable;
  * @param peers the connections between members
  * @param tracing where traces go; null for nowhere
  * @param compat the highest etcd version to run as
- * @param isCompatFixed whether that is also the only one
- * @param flags only for warnings about how they were given
+ * @param isCompatFixed whether {@code --compat-version} names that version, so that the member runs
+ *     as no other
+ * @param flags the raw values, for warnings about how they were given, and for the warm-up's
+ *     settings
  */
 public record ServerConfig(
         Identity identity,
@@ -41,7 +43,10 @@ public record ServerConfig(
         return flags.bool("warm-up");
     }
 
-    /** How long a cold member may leave its clients to a warm one. */
+    /**
+     * For how long after its start a member that is still warming up may accept no clients, so that
+     * they use a warm member.
+     */
     public long warmUpWaitNanos() {
         return flags.nanos("wait-for-warm-up");
     }
@@ -158,7 +163,10 @@ public record ServerConfig(
             this(name, dataDir, walDir, wasDataDirDefaulted, 0);
         }
 
-        /** For extensions. The core is given a policy instead. */
+        /**
+         * Whether these are the settings of a keyspace's replica. Only extensions should ask. The
+         * core is given a policy instead.
+         */
         public boolean isKeyspace() {
             return keyspaceId != 0;
         }
@@ -330,7 +338,10 @@ public record ServerConfig(
      */
     public record LogConfig(
             String level, String format, List<String> outputs, @Nullable LogRotation rotation) {
-        /** etcd reads an output as a URL, unless it is an absolute path and is not rotated. */
+        /**
+         * Whether an output of the log is parsed as a URL. etcd does that unless the output is an
+         * absolute path and is not rotated.
+         */
         public boolean isUrl(String output) {
             return rotation != null || !output.startsWith("/");
         }

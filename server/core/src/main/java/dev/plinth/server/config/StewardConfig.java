@@ -5,12 +5,15 @@ import static dev.plinth.server.config.ConfigException.refuseIf;
 import java.util.List;
 
 /**
- * Automatic repair, the autopilot and the StatefulSet.
+ * The settings of the steward, the controller in each member that repairs it, runs the autopilot
+ * and follows a Kubernetes StatefulSet.
  *
  * @param repairsItself whether the member scrubs its files and replaces itself if they are damaged
  * @param isReplica whether it serves all calls as a learner, and is meant to stay one
+ * @param isPod whether it runs as a pod of a StatefulSet ({@code --stateful-set})
  * @param intervalNanos the unit of the autopilot's waiting times
- * @param scrubIntervalNanos time between the starts of two passes; 0 for no passes
+ * @param scrubIntervalNanos time between the starts of two checks of all files for damage; 0 for no
+ *     checks
  * @param scrubBytesPerSecond 0 for no limit
  */
 public record StewardConfig(
@@ -37,7 +40,10 @@ public record StewardConfig(
                 flags.number("scrub-rate"));
     }
 
-    /** These settings without anything that acts by itself. */
+    /**
+     * Returns these settings with repair, the autopilot and all other automatic actions switched
+     * off.
+     */
     StewardConfig passive() {
         return new StewardConfig(
                 false,

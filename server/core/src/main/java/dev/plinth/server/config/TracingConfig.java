@@ -3,7 +3,7 @@ package dev.plinth.server.config;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where traces go.
+ * The settings for exporting OpenTelemetry traces, from the {@code --distributed-tracing-} flags.
  *
  * @param address host and port of the collector; the connection is not encrypted
  * @param instanceId distinguishes the members; may be empty

@@ -2,8 +2,8 @@
  * The command line, environment variables and config file of a member, as in etcd. {@link
  * dev.plinth.server.config.FlagTable} lists all flags. {@link
  * dev.plinth.server.config.ServerConfig} contains the resulting immutable settings for the rest of
- * the server, for any thread. This package opens no files, not even the config file, whose content
- * the caller passes in.
+ * the server, for any thread. This package does not open the config file: the caller passes in its
+ * content.
  */
 @NullMarked
 package dev.plinth.server.config;

@@ -1,21 +1,25 @@
 package dev.plinth.server.fair;
 
 /**
- * How much cost may run on a resource at a time. Whatever runs is ahead of a newcomer, so the limit
- * is what the resource completes in a target time.
+ * An adaptive limit for the total {@linkplain Costs cost} of the jobs that the {@link Scheduler}
+ * lets run at a time on one {@link Resource}. A new call has to wait behind all running jobs. So
+ * the limit is the cost that the resource completes within a <i>target</i> time. It is reviewed
+ * after each period of at least 20 ms.
  *
- * <p>The target is three times the base: the time that a call takes with nothing ahead of it. So a
- * slow disk or distant members make the limit larger, and cost no throughput. The base is measured
- * on calls that start on an almost idle resource. A flood leaves none of those, and a base that a
- * slow moment has raised would stay. So the limit then drops to its minimum now and again, for one
- * measurement.
+ * <p>The target is three times the <i>base</i>, which is the time that a call takes with nothing
+ * ahead of it. So a slow disk or distant members make the limit larger, and cost no throughput. The
+ * base is measured on <i>light</i> calls, which start on an almost idle resource. During a flood
+ * there are no light calls, so a base that a slow moment has raised would stay too high. The limit
+ * therefore drops to its minimum now and again, for one measurement. That is a <i>probe</i>.
  *
- * <p>Large writes cannot tell the base, because their size may explain their time. So the target is
- * also at least half more than the quickest write takes.
+ * <p>Large writes do not reveal the base, because their size may explain their time. So the target
+ * is also at least one and a half times the duration of the quickest write.
  *
- * <p>A strict limit has a target of twice the base, however large the calls are. It applies on a
- * busy machine, where a second large write adds much more delay than throughput: between keyspaces,
- * and for a modest client beside a backlog of large writes, unless distance needs them to overlap.
+ * <p>A <i>strict</i> limit has a target of twice the base, however large the calls are. The
+ * scheduler makes the limit for writes strict on a busy machine, where a second large write adds
+ * much more delay than throughput. It does so while several keyspaces are in use, or while a client
+ * with few calls competes with a backlog of large writes and the log commits quickly ({@link
+ * QuickWrites}).
  *
  * <p>Not thread-safe.
  */
@@ -23,7 +27,10 @@ final class ConcurrencyLimit {
     static final long COST_MIN = 32 << 10;
     static final long TARGET_NANOS_MIN = 5_000_000;
 
-    /** An unused limit returns to this, so that a burst does not begin slowly. */
+    /**
+     * The initial limit. A lower limit that holds no job back grows to this again, so that a burst
+     * does not begin slowly.
+     */
     private static final long COST_FIRST = 512 << 10;
 
     private static final long COST_MAX = 1L << 32;
@@ -32,19 +39,30 @@ final class ConcurrencyLimit {
     private static final long BASE_NANOS_MIN = TARGET_NANOS_MIN / TARGET_BASES;
     private static final long REVIEW_NANOS_MIN = 20_000_000;
 
-    /** Up to this time per unit of cost is due to the size of calls, and not part of the base. */
+    /**
+     * The time per unit of cost that is always put down to the size of calls. It is subtracted from
+     * a light call's duration, and is not part of the base.
+     */
     private static final long SIZE_NANOS = 8;
 
-    /** On a slow machine, it may be this much. Within that doubt, the base stays as it is. */
+    /**
+     * The time per unit of cost that the size may explain on a slow machine. If a duration fits the
+     * current base with some value between {@link #SIZE_NANOS} and this one, the base stays as it
+     * is.
+     */
     static final long SLOW_SIZE_NANOS = 32;
 
     /**
-     * If other members write more than a unit in this time, their calls may be the reason for a
-     * delay. Members would raise each other's bases without end.
+     * Other members count as busy if they write more than one unit of cost in this time. Their
+     * calls may then be the reason for a delay, so the base does not rise. Otherwise, members would
+     * raise each other's bases without end.
      */
     private static final long BUSY_OTHERS_NANOS = 128;
 
-    /** Others write this many times more than a starved member. Among equals, none is starved. */
+    /**
+     * This member counts as starved if it holds jobs back while the others write this many times
+     * more than it does. So members with equal loads are never starved.
+     */
     private static final int STARVED_RATIO = 8;
 
     private static final int TARGETS_BETWEEN_PROBES = 40;
@@ -53,7 +71,10 @@ final class ConcurrencyLimit {
     private static final long LOST_NANOS_MIN = 500_000_000;
     private static final int LOST_TARGETS = 8;
 
-    /** So many calls may run however large they are, which keeps all threads at work. */
+    /**
+     * This many calls may run at a time however large they are, unless the limit is strict. That
+     * keeps all threads at work.
+     */
     final int callsMin;
 
     boolean isStrict;
@@ -67,13 +88,19 @@ final class ConcurrencyLimit {
     private long measuredNanos;
     private boolean isProbing;
 
-    /** Whether the base has ever reached what was measured. */
+    /**
+     * Whether the base, which starts at its minimum and rises in steps, has ever caught up with a
+     * measurement.
+     */
     private boolean isBaseKnown;
 
     // Since the last review.
     private long periodNanos;
     private long doneCost;
+
+    /** The sum of each finished job's duration times its cost. */
     private double weightedNanos;
+
     private long lightNanos;
     private int lightCalls;
     private long othersCost;
@@ -89,17 +116,19 @@ final class ConcurrencyLimit {
         return isProbing ? COST_MIN : cost;
     }
 
-    /** Whether another call may start, beside so many that have this cost. */
+    /** Whether another job may start, given the number and the total cost of the running jobs. */
     boolean hasRoom(int running, long runningCost) {
         return runningCost < cost() || (!isStrict && running < callsMin);
     }
 
-    /** Whether one call of this cost takes longer than the target. */
+    /**
+     * Whether a single call of this cost exceeds the limit, and so takes longer than the target.
+     */
     boolean isTooSmallFor(long callCost) {
         return cost < callCost;
     }
 
-    /** A write that has run this long counts as lost. */
+    /** After how long a running write counts as lost, for example because its leader has died. */
     long lostNanos() {
         return Math.max(LOST_NANOS_MIN, LOST_TARGETS * targetNanos());
     }
@@ -111,6 +140,7 @@ final class ConcurrencyLimit {
         return Math.max(TARGET_BASES * baseNanos, quickestNanos + quickestNanos / 2);
     }
 
+    /** Records that a job had to wait in this period. */
     void heldBack() {
         hasHeldBack = true;
     }
@@ -119,7 +149,11 @@ final class ConcurrencyLimit {
         othersCost += written;
     }
 
-    /** Call this before {@link #done} for a write. */
+    /**
+     * Updates the duration of the quickest write. Call this before {@link #done} for a write.
+     *
+     * @param endsAlone whether no other write is running now
+     */
     void wrote(Job job, boolean endsAlone, long nowNanos) {
         long nanos = nowNanos - job.sinceNanos;
         boolean wasAlone = endsAlone && job.lightLoad == job.cost;
@@ -128,7 +162,10 @@ final class ConcurrencyLimit {
         }
     }
 
-    /** Measures a job whose work is done. */
+    /**
+     * Measures a job whose work is done. At the end of a period or a probe, this also adjusts the
+     * base and the limit.
+     */
     void done(Job job, boolean hasWaiters, long nowNanos) {
         long nanos = nowNanos - job.sinceNanos;
         doneCost += job.cost;
@@ -166,6 +203,7 @@ final class ConcurrencyLimit {
         return hasHeldBack && areOthersBusy(elapsed) && doneCost < othersCost / STARVED_RATIO;
     }
 
+    /** Moves the base toward the average time of this period's light calls. */
     private void reviewBase(long elapsed, long nowNanos) {
         if (lightCalls > 0) {
             // A distant member that joins a busy cluster must learn its base all the same.
@@ -179,6 +217,10 @@ final class ConcurrencyLimit {
         }
     }
 
+    /**
+     * Lowers the limit if this period's jobs took longer than the target on average, unless this
+     * member is starved. May raise it if they were quicker.
+     */
     private void reviewCost(long elapsed) {
         double spare = targetNanos() / (weightedNanos / doneCost);
         double inTarget = (double) doneCost / elapsed * targetNanos();
@@ -192,7 +234,8 @@ final class ConcurrencyLimit {
         } else if (hasHeldBack) {
             // A limit that only bursts fill must not grow until a whole burst fits into it.
             double wider = Math.clamp(2 * inTarget, (double) cost, cost * Math.min(2, spare));
-            // During a pause, only a few calls that have passed it are done.
+            // While the WriteThrottle pauses a flood, only the few calls that bypass the pause
+            // finish. Their speed is no reason to raise a strict limit.
             next = isStrict && doneCost < cost / 2 ? cost : wider;
         } else {
             next = Math.max(inTarget, (double) Math.max(cost, Math.min(2 * cost, COST_FIRST)));
@@ -200,7 +243,10 @@ final class ConcurrencyLimit {
         cost = Math.clamp((long) next, COST_MIN, COST_MAX);
     }
 
-    /** Call this once a second while jobs wait, if the running ones may never finish. */
+    /**
+     * Doubles the limit if no period has ended for at least a second, which means that the running
+     * jobs do not finish. Call this once a second while jobs wait.
+     */
     void raiseIfStuck(long nowNanos) {
         if (nowNanos - periodNanos > Math.max(1_000_000_000, PROBE_TARGETS_MAX * targetNanos())) {
             isProbing = false;

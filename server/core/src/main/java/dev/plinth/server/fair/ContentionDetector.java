@@ -3,15 +3,16 @@ package dev.plinth.server.fair;
 import java.util.List;
 
 /**
- * Decides whether the concurrency limits apply. They do for a while after somebody was seen who
- * could suffer:
+ * Decides whether the {@link Scheduler} enforces its concurrency limits. Queuing costs throughput,
+ * so the limits are on only for a while after this class has seen a client that could be delayed by
+ * the load of others. Such a <i>victim</i> is one of these:
  *
  * <ul>
- *   <li>a keyspace or a user whose call meets those of another one,
- *   <li>another keyspace that has clients on other members, and needs this one for its quorum,
+ *   <li>a keyspace or a user whose call arrives while calls of another one run or wait,
+ *   <li>another keyspace that has clients on other members, and needs this member for its quorum,
  *   <li>a connection that asks for far less than another one of its user,
- *   <li>other members that write far less to a log than this one ({@link SharedLog}), or
- *   <li>whoever comes next, if large writes pile up.
+ *   <li>other members that write far less to a log than this member does ({@link SharedLog}), or
+ *   <li>any future client, if large writes pile up.
  * </ul>
  *
  * <p>Guarded by the scheduler's lock, except for {@link #isOn}.
@@ -20,21 +21,28 @@ final class ContentionDetector {
     /** Connections whose loads differ by less than this factor count as equal. */
     private static final int UNEVEN = 4;
 
-    /** Less than this ahead of a call delays it by hardly more than a sync. */
+    /**
+     * If the jobs ahead of a call cost less than this, they delay it by hardly more than one sync.
+     */
     private static final long HARMFUL_COST = 128 << 10;
 
     private static final long NANOS_MIN = 1_000_000_000;
     private static final long NANOS_MAX = 30_000_000_000L;
 
+    /** Whether the limits apply. */
     private final TimedFlag on = new TimedFlag();
 
-    /** Counts the periods in which it is on. */
+    /**
+     * Counts how often the limits were switched on. It identifies the current period of contention.
+     */
     private long period;
 
-    // The reasons for this period.
+    // Why the limits are on in this period: the number of connections with far less load than
+    // others of their user, and whether there is any other reason.
     private int lightConnections;
     private boolean hasOtherReason;
 
+    /** The keyspaces to which other members have written in the last second. */
     private List<Flow> usedElsewhere = List.of();
 
     private final TimedFlag shared = new TimedFlag();
@@ -56,7 +64,7 @@ final class ContentionDetector {
     }
 
     /**
-     * Looks at a call that arrives.
+     * Looks at a call that arrives, and switches the limits on if that call shows contention.
      *
      * @param allLoad the cost of all that runs or waits in the process
      */
@@ -66,7 +74,7 @@ final class ContentionDetector {
         long peak = connection.peak.with(connection.load + cost, now);
         long heaviest = user.childPeak.with(peak, now);
         long othersLoad = user.load - connection.load;
-        // Long enough for its next call.
+        // The limits stay on long enough to cover this connection's next call.
         long nanos = Math.clamp(2 * (now - connection.lastNanos), NANOS_MIN, NANOS_MAX);
         boolean isCounted = isOn() && connection.lightPeriod == period;
         Flow keyspace = connection.above(Flow.KEYSPACE);
@@ -91,7 +99,8 @@ final class ContentionDetector {
                 lightConnections++;
             }
         } else if (isCounted && peak >= 2 * connection.lightPeak && UNEVEN * peak >= heaviest) {
-            // It has only begun its work a moment later than its equals.
+            // The connection seemed light only because it began its work a moment later than the
+            // others. So it is no longer a reason for the limits.
             connection.lightPeriod = 0;
             lightConnections--;
             if (lightConnections == 0 && !hasOtherReason) {
@@ -130,7 +139,10 @@ final class ContentionDetector {
         raise(now);
     }
 
-    /** For a victim that has made no call here: it is elsewhere, or yet to come. */
+    /**
+     * Switches the limits on for a second, for a victim that has made no call here: it is on
+     * another member, or has yet to come.
+     */
     private void raise(long now) {
         keepOn(NANOS_MIN, now);
         hasOtherReason = true;
@@ -145,6 +157,7 @@ final class ContentionDetector {
         on.keepUntil(now + nanos);
     }
 
+    /** Clears the flags whose time is over. */
     void review(long now) {
         shared.review(now);
         backlog.review(now);

@@ -1,9 +1,9 @@
 package dev.plinth.server.fair;
 
 /**
- * What work costs. The unit is one written byte, which takes a member about 4 ns. Only the ratios
- * matter, because each {@link ConcurrencyLimit} measures how much of it this machine does in a
- * second.
+ * The estimated costs of work, by which the {@link Scheduler} shares resources. The unit is one
+ * written byte, which takes a member about 4 ns. Only the ratios matter, because each {@link
+ * ConcurrencyLimit} measures how much cost this machine completes in a given time.
  */
 public final class Costs {
     /** An operation that goes through the log or to another thread, without its bytes. */
@@ -15,10 +15,16 @@ public final class Costs {
     /** Work whose size nobody knows beforehand. */
     public static final long UNKNOWN = 64 << 10;
 
-    /** A few dozen such writes ahead of a newcomer would delay it for long, and fill the heap. */
+    /**
+     * From this cost on, a write counts as large. A few dozen such writes ahead of a new call would
+     * delay it for long, and fill the heap.
+     */
     static final long LARGE = 128 << 10;
 
-    /** Short calls are too cheap for a job each. So much of them shares one. */
+    /**
+     * Short calls are too cheap for a job each. A connection's short calls share one job whenever
+     * their costs add up to this.
+     */
     static final long SHORT_CALL_BATCH = 64 << 10;
 
     static final int NANOS_PER_UNIT = 4;
@@ -34,7 +40,10 @@ public final class Costs {
         return bytes / SENT_BYTES_PER_UNIT;
     }
 
-    /** A count or a sort takes long, and returns little. */
+    /**
+     * The cost of a read, by the size of its response or by its duration, whichever is more. A
+     * count or a sort takes long, and returns little.
+     */
     public static long ofRead(long bytes, long nanos) {
         return CALL + Math.max(ofSent(bytes), nanos / NANOS_PER_UNIT);
     }

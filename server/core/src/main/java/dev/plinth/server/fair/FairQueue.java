@@ -8,11 +8,14 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The children of an {@link FlowState} that wait. The one with the lowest tag is next.
+ * Orders the children of a {@link FlowState} that have waiting jobs, such as the users of one
+ * keyspace. Each child has a <i>tag</i>, which is the virtual time of fair queuing and grows by the
+ * cost of each job that it starts. The child with the lowest tag is next.
  *
  * <p>By that rule alone, a client with a few small calls would wait until each of many siblings has
- * made a large one. So a job overtakes one of a higher size class if it would end with the lower
- * tag. Those that overtake may together cost as much as the larger one, so they cannot starve it.
+ * made a large one. So a job overtakes a job of a higher size class if its tag plus its cost is
+ * lower. The overtaking jobs may together cost only as much as the larger job, so they cannot
+ * starve it.
  *
  * <p>Guarded by the scheduler's lock. Take a child out before its tag or next cost changes.
  */
@@ -67,7 +70,7 @@ final class FairQueue {
         return due;
     }
 
-    /** The queue must not be empty. */
+    /** Returns the child whose job should start next. The queue must not be empty. */
     FlowState first() {
         FlowState due = Objects.requireNonNull(dueFrom(0));
         if (overtakingCost >= due.nextCost) {
@@ -83,7 +86,10 @@ final class FairQueue {
         return first;
     }
 
-    /** Call this when a job of a child in the queue starts, before its tag grows. */
+    /**
+     * Keeps count of overtaking. Call this when a job of a child in the queue starts, before the
+     * child's tag grows.
+     */
     void starts(FlowState child, long cost) {
         int sizeClass = classOf(cost);
         FlowState larger = dueFrom(sizeClass + 1);
@@ -94,13 +100,16 @@ final class FairQueue {
         }
     }
 
-    /** The lowest of the tags in the queue and this one. */
+    /** The lowest tag in the queue, or the given tag if that is lower. */
     long lowestTag(long tag) {
         FlowState due = dueFrom(0);
         return due == null ? tag : Math.min(tag, due.tag);
     }
 
-    /** How far a tag can get ahead by overtaking. */
+    /**
+     * How far a tag can get ahead by overtaking: the cost of the next job in the highest occupied
+     * size class, or 0 if only the smallest class has jobs.
+     */
     long lead() {
         for (int i = classes.size() - 1; i > 0; i--) {
             FlowState head = headOf(i);

@@ -6,21 +6,28 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Somebody who gets a fair share: a keyspace, one of its users, or one of that user's connections.
- * The process is the root of this tree. Any thread.
+ * A source of calls that gets a fair share from the {@link Scheduler}: a keyspace, one of its
+ * users, or one of that user's connections. Flows form a tree with these three levels below the
+ * root, which is the process. The main store counts as a keyspace here. Any thread.
  */
 public final class Flow {
     static final int KEYSPACE = 1;
     static final int USER = 2;
     static final int CONNECTION = 3;
 
-    /** Further connections of a user get their share too, but only their callers remember them. */
+    /**
+     * The most connections that a user's flow keeps as children. Further connections get a flow and
+     * a share too, but only the caller keeps that flow.
+     */
     private static final int KNOWN_CONNECTIONS_MAX = 1024;
 
     /** How often the scheduler hears of a connection that makes only a few short calls. */
     private static final long NOTICE_NANOS = 250_000_000;
 
-    /** A sample stands for the short writes of at most this time, and at most this cost. */
+    /**
+     * In {@link #sample}, one job stands for the short writes of at most this time, and of at most
+     * {@link #SAMPLE_COST}.
+     */
     private static final long SAMPLE_NANOS = 4_000_000;
 
     private static final long SAMPLE_COST = ConcurrencyLimit.COST_MIN;
@@ -34,7 +41,11 @@ public final class Flow {
 
     // Guarded by the scheduler's lock.
     private final Map<Resource, FlowState> states = new EnumMap<>(Resource.class);
+
+    /** The recent peak of a connection's {@link #load}. */
     final RecentPeak peak = new RecentPeak();
+
+    /** For a user: the highest {@link #peak} among its connections. */
     final RecentPeak childPeak = new RecentPeak();
 
     /** The cost that runs or waits, in all resources. */
@@ -43,14 +54,18 @@ public final class Flow {
     /** When its latest call came; before the first one, when it was created. */
     long lastNanos;
 
-    // When a connection last became a sign of contention, and its peak then.
+    // For the ContentionDetector: the period in which this connection was last seen with far less
+    // load than others of its user, and its peak at that time.
     long lightPeriod;
     long lightPeak;
 
     /** How many of a user's running calls have skipped the queue. */
     int exemptRunning;
 
-    /** Only keyspaces have one. */
+    /**
+     * Compares this member's writes to the keyspace's log with those of other members. Null unless
+     * this flow is a keyspace.
+     */
     @Nullable SharedLog log;
 
     // A connection's estimates. Without a lock, since a lost update does no harm.
@@ -99,16 +114,22 @@ public final class Flow {
         return above(USER).name();
     }
 
-    /** Whether a caller who has kept this connection may still use it in that keyspace. */
+    /**
+     * Whether a cached flow of a connection may still be used: it belongs to this keyspace, and its
+     * user has not been removed for being idle.
+     */
     public boolean isCurrentIn(Flow keyspace) {
         return !above(USER).isGone && above(KEYSPACE).equals(keyspace);
     }
 
-    /** This connection, or its successor if its user was idle for long and has been forgotten. */
+    /**
+     * Returns this connection's flow, or a new flow for it if its user was removed for being idle.
+     */
     public Flow renewed() {
         return above(USER).isGone ? above(KEYSPACE).connection(user(), key) : this;
     }
 
+    /** The ancestor at a level, such as {@link #USER}, or this flow if it is at that level. */
     Flow above(int wanted) {
         return level == wanted || parent == null ? this : parent.above(wanted);
     }
@@ -134,8 +155,9 @@ public final class Flow {
     }
 
     /**
-     * Counts a short call. Returns the cost of the job in {@link Resource#SOCKETS} that this call
-     * must run for itself and the earlier ones; mostly 0.
+     * Adds a short call to this connection's batch. Mostly returns 0. When the batch is full,
+     * returns its whole cost, and this call must then run a job of that cost on {@link
+     * Resource#SOCKETS}.
      */
     public long addShortCall(long cost) {
         long owed = batchCost + cost;
@@ -153,8 +175,9 @@ public final class Flow {
     }
 
     /**
-     * Returns the cost of the job that a write must run as, or 0 if it needs none. While nothing
-     * has to wait, jobs only show the load, and one can stand for the writes just before it.
+     * Returns the cost of the job that a write must run, or 0 if it needs no job. Under contention,
+     * each write needs its own. Otherwise, jobs only show the load to the scheduler, so one job can
+     * stand for the writes just before it.
      */
     public long sample(long cost) {
         if (scheduler.isContended()) {
@@ -182,7 +205,10 @@ public final class Flow {
         return readCosts.next();
     }
 
-    /** Tells the size of a long read's response, and how long it took to find. */
+    /**
+     * Records the size of a long read's response and the time that the read took, for {@link
+     * #readCost}.
+     */
     public void hasRead(long bytes, long nanos) {
         readCosts.add(bytes, nanos, scheduler.isContended());
     }

@@ -7,28 +7,36 @@ import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What runs and waits of one flow on one resource, including the flows below it.
+ * The {@link Scheduler}'s record of the running and waiting jobs of one {@link Flow} on one {@link
+ * Resource}. Its counts include the flows below it, so these states form the same tree as the
+ * flows: process, keyspaces, users, connections.
  *
  * <p>Siblings take turns by start-time fair queuing: each has a tag that grows by the cost of what
- * it starts, and they wait in a {@link FairQueue}. Tags grow only while somebody waits, so nobody
- * pays later for what it used alone, and a pause earns no credit.
+ * it starts, and they wait in a {@link FairQueue}. Tags grow only while some job waits. So a flow
+ * does not pay later for what it used alone, and an idle flow earns no credit.
  *
- * <p>Guarded by the scheduler's lock. The methods that change something begin at a connection.
+ * <p>Guarded by the scheduler's lock. Call the methods that add, start or remove a job on a
+ * connection's state. They pass the change up to the root.
  */
 final class FlowState implements Comparable<FlowState> {
     /**
-     * A tag may be ahead of the others by so many times the concurrency limit or its job. They then
+     * A tag may be ahead of its siblings' tags by at most this many times the concurrency limit or
+     * the job's cost, whichever is larger. That limits how long a flow waits for the others to
      * catch up. Overtaking allows more ({@link FairQueue#lead}).
      */
     private static final int LEAD_MAX = 4;
 
-    /** So few that a crowd of small ones gains little by passing the queue. */
+    /**
+     * A small write may bypass the queue only while its keyspace runs fewer writes than this. So
+     * many small writes together gain little from {@link #fitsBesideLargeWrites}.
+     */
     private static final int FEW_WRITES = 4;
 
     /**
-     * A keyspace may run this much of writes, however small its share is. They then share a sync
-     * and their messages, which cost far more than a small write. With one write at a time for
-     * each, hundreds of keyspaces would complete the fewest calls when the most are waiting.
+     * A keyspace may always run writes up to this total cost, however small its share is. They then
+     * share a sync and their messages, which cost far more than a small write. If each keyspace ran
+     * one write at a time, hundreds of keyspaces would complete the fewest calls just when the most
+     * are waiting.
      */
     private static final long BATCH_COST = ConcurrencyLimit.COST_MIN / 2;
 
@@ -45,9 +53,10 @@ final class FlowState implements Comparable<FlowState> {
     long pauseBeginNanos;
     long pauseEndNanos;
 
-    /** What ran when the pause began. */
+    /** The cost of the keyspace's running writes when the pause began. */
     long pausedCost;
 
+    /** The flow's virtual time. Among waiting siblings, the one with the lowest tag is next. */
     long tag;
 
     /** The cost of its next job, while it is in its parent's queue. */
@@ -82,7 +91,10 @@ final class FlowState implements Comparable<FlowState> {
         return running + waiting > 0;
     }
 
-    /** Its part of the whole, if all that are busy now get the same at each level. */
+    /**
+     * This flow's fraction of the resource, if each level is divided equally between the flows that
+     * have jobs now and this one.
+     */
     double share() {
         return parent == null ? 1 : parent.share() / (parent.busyChildren + (isBusy() ? 0 : 1));
     }
@@ -104,7 +116,10 @@ final class FlowState implements Comparable<FlowState> {
                 || (resource == Resource.WRITES && runningCost + cost <= BATCH_COST);
     }
 
-    /** Whether a new job has room at some level, with nobody of that flow waiting for it. */
+    /**
+     * Whether a new job may start without queuing. That needs room in the share of this flow or of
+     * an ancestor, and no flow up to that one may have waiting jobs or be paused.
+     */
     boolean canStartAtOnce(long cost, ConcurrencyLimit limit) {
         return waiting == 0
                 && !isPausing
@@ -112,9 +127,11 @@ final class FlowState implements Comparable<FlowState> {
     }
 
     /**
-     * Beside many connections, no share of the limit has room for a small write. It must not wait
-     * for a much larger one of its keyspace all the same, whose client may be slow to send it.
-     * Writes of one size never let each other pass, so a flood cannot escape its pause this way.
+     * Whether a small write of an idle connection may start at once, because its keyspace is
+     * running only a few much larger writes. With many connections, no share of the limit has room
+     * for a small write. But it must not wait for a large write, whose client may be slow to send
+     * it. Writes of the same size never let each other pass, so a flood cannot escape its pause
+     * this way.
      */
     boolean fitsBesideLargeWrites(long cost) {
         if (resource != Resource.WRITES || cost >= Costs.LARGE || isBusy()) {
@@ -125,7 +142,12 @@ final class FlowState implements Comparable<FlowState> {
                 && keyspace.runningCost >= Math.max(Costs.LARGE, FEW_WRITES * cost);
     }
 
-    /** Counts jobs that begin (1) or cease (-1) to run and to wait. */
+    /**
+     * Updates the counts of this flow and its ancestors.
+     *
+     * @param runs 1 if a job of this cost begins to run, -1 if it ends, otherwise 0
+     * @param waits 1 if a job begins to wait, -1 if it stops waiting, otherwise 0
+     */
     private void count(int runs, int waits, long cost) {
         boolean wasBusy = isBusy();
         running += runs;
@@ -166,7 +188,10 @@ final class FlowState implements Comparable<FlowState> {
         count(-1, 0, job.cost);
     }
 
-    /** Takes all that runs of this keyspace out of the process's state. Nothing may wait. */
+    /**
+     * Removes the running jobs of a closed keyspace from the process's counts. The keyspace must
+     * have no waiting jobs.
+     */
     void writeOff() {
         if (parent != null && isBusy()) {
             parent.running -= running;
@@ -207,7 +232,9 @@ final class FlowState implements Comparable<FlowState> {
         parent.updateNextCost();
     }
 
-    /** Advances the tags for a job that starts while some wait. */
+    /**
+     * Advances the tags of this flow and its ancestors, for a job that starts while some jobs wait.
+     */
     void charge(long cost, ConcurrencyLimit limit) {
         if (parent == null) {
             return;
@@ -215,8 +242,9 @@ final class FlowState implements Comparable<FlowState> {
         FairQueue rivals = parent.waitingChildren();
         long least = Math.max(parent.childTagMin, rivals.lowestTag(tag));
         long lead = Math.max(rivals.lead(), LEAD_MAX * Math.max(cost, limit.cost()));
-        // A stream of newcomers would otherwise hold the lowest tag for ever, and starve the rest.
-        // At half the pace of the tags, a small newcomer still overtakes the large ones.
+        // The minimum tag advances too. Otherwise, a series of new flows would hold the lowest tag
+        // for ever, and starve the rest. It advances at half the pace of the tags, so a new flow
+        // with a small job still goes before the large ones.
         parent.childTagMin = least + cost / (2L * Math.max(1, parent.busyChildren));
         if (waiting > 0) {
             rivals.starts(this, cost);
@@ -229,7 +257,10 @@ final class FlowState implements Comparable<FlowState> {
         parent.charge(cost, limit);
     }
 
-    /** The job whose turn is next. One must wait. */
+    /**
+     * The waiting job of this flow or those below it that should start next. At least one job must
+     * be waiting.
+     */
     Job next() {
         return jobs != null ? jobs.getFirst() : waitingChildren().first().next();
     }

@@ -3,8 +3,10 @@ package dev.plinth.server.fair;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A piece of work in a {@link Scheduler}. What waits extends this, so that scheduling it allocates
- * nothing. A job whose turn has ended may ask for another one. Any thread.
+ * A piece of work that asks the {@link Scheduler} for a <i>turn</i>, which is the permission to run
+ * on a {@link Resource}. The objects that wait, such as a call's permit, extend this class, so that
+ * scheduling them allocates nothing. A job whose turn has ended may ask for another one. Any
+ * thread.
  */
 public abstract class Job {
     /** The result of {@link #requestTurn}. */
@@ -13,7 +15,10 @@ public abstract class Job {
         STARTED,
         /** {@link #started} or {@link #dropped} follows, unless {@link #endTurn} comes first. */
         QUEUED,
-        /** Too many wait, and its flow has more than its share of them. */
+        /**
+         * The job does not run: the queue is full and its flow has more than its share of the
+         * waiting jobs, or its keyspace has closed.
+         */
         REFUSED
     }
 
@@ -29,7 +34,10 @@ public abstract class Job {
     /** When it began to wait, or to run. */
     long sinceNanos;
 
-    /** What ran on its resource at its start, if that was hardly anything; otherwise 0. */
+    /**
+     * If the resource was almost idle when this job started, the cost of all running jobs then,
+     * including this one; otherwise 0. The {@link ConcurrencyLimit} measures its base on such jobs.
+     */
     long lightLoad;
 
     // Its neighbours among the running writes.
@@ -49,8 +57,9 @@ public abstract class Job {
     }
 
     /**
-     * Call this before {@link #requestTurn} if the request has yet to arrive. Its client may
-     * freeze, so the turn ends by itself unless {@link #tryKeepTurn} follows soon after its start.
+     * Declares that the request has yet to arrive from the client. Call this before {@link
+     * #requestTurn}. The client may freeze, so the scheduler ends such a turn unless {@link
+     * #tryKeepTurn} follows soon after its start.
      */
     public final void markRequestPending() {
         isRequestPending = true;
@@ -59,7 +68,8 @@ public abstract class Job {
     /**
      * Stops running or waiting. Does nothing if the job does neither.
      *
-     * @param isMeasured whether the work is done, and its time depended only on the server
+     * @param isMeasured whether the concurrency limit may learn from the job's duration; true only
+     *     if the work is done, and its time depended only on the server
      */
     public final void endTurn(boolean isMeasured) {
         FlowState own = flowState;
@@ -69,8 +79,9 @@ public abstract class Job {
     }
 
     /**
-     * Lets a job that has run while its request arrived go on with the real work. Returns false if
-     * it has no turn, or has lost it because that work costs far more than was announced.
+     * Keeps the turn that the job took before its request arrived, now that the real cost is known.
+     * Returns false if the job has no turn. If it is still waiting, or the real cost is more than
+     * twice the announced one, this ends the turn and returns false too.
      */
     public final boolean tryKeepTurn(long realCost) {
         FlowState own = flowState;
@@ -81,7 +92,8 @@ public abstract class Job {
     protected abstract void started();
 
     /**
-     * The job no longer waits, and has not started. The same rules hold.
+     * The job no longer waits, and has not started. Runs on any thread, without a lock, and must
+     * neither block nor throw.
      *
      * @param isTimeout whether it has waited for too long; otherwise, its keyspace has closed
      */

@@ -1,24 +1,31 @@
 package dev.plinth.server.fair;
 
 /**
- * Tells whether the log commits a small write at once: the disk syncs quickly, and a quorum is
- * near. Otherwise, large writes need to overlap, or the member would spend most of its time
- * waiting.
+ * Tells the {@link Scheduler} whether the log commits small writes quickly, which means that the
+ * disk syncs fast and a quorum is near. If it does not, large writes need to overlap, or the member
+ * would spend most of its time waiting.
  *
  * <p>Guarded by the scheduler's lock.
  */
 final class QuickWrites {
     private static final long QUICK_NANOS = 1_250_000;
 
-    /** Even during a flood, one of so many small writes finds the log free. */
+    /**
+     * After this many slow small writes in a row, the log counts as slow. Even during a flood, one
+     * of so many would find a quick log free.
+     */
     private static final int SLOW_WRITES_MAX = 200;
 
-    /** The leader may move while hardly anyone makes small writes. */
+    /**
+     * How long a quick write counts as evidence. The leader may move while hardly anyone makes
+     * small writes.
+     */
     private static final long MEMORY_NANOS = 30_000_000_000L;
 
     private int slowWrites = SLOW_WRITES_MAX;
     private long endNanos;
 
+    /** Records the duration of a write that has just ended. */
     void wrote(Job job, long now) {
         if (now - job.sinceNanos <= QUICK_NANOS) {
             slowWrites = 0;
@@ -30,6 +37,7 @@ final class QuickWrites {
         }
     }
 
+    /** Whether a write was quick recently. */
     boolean areSeen() {
         return slowWrites < SLOW_WRITES_MAX;
     }

@@ -3,7 +3,8 @@ package dev.plinth.server.fair;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How much the matching calls may use of one member. It holds in each keyspace separately.
+ * One limit of {@code --client-limits}: how many calls and bytes per second the matching calls may
+ * use on one member. It holds in each keyspace separately.
  *
  * @param keyspace a name, or {@link #EACH}
  * @param user a name, {@link #EACH} for a limit that each user has alone, or null for one that all
@@ -18,6 +19,6 @@ public record RateLimit(
         @Nullable String prefix,
         double callsPerSecond,
         double bytesPerSecond) {
-    /** Stands for all that have no such limit under their own name. */
+    /** Stands for each keyspace or user that has no such limit under its own name. */
     public static final String EACH = "*";
 }

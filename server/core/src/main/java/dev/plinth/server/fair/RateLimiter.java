@@ -10,8 +10,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Enforces the {@link RateLimit}s of one keyspace. A client that has been quiet may use a second's
- * worth at once. A call waits only for what was used before it, so none is too large to ever pass.
+ * Enforces the {@link RateLimit}s of one keyspace. Each limit works like a token bucket, so a
+ * client that has been quiet may use a second's worth at once. A call waits only until the earlier
+ * calls are paid for, and its own size delays the next call. So no call is too large to ever pass.
  * Any thread.
  */
 public final class RateLimiter {
@@ -20,12 +21,18 @@ public final class RateLimiter {
 
     private static final long SECOND = 1_000_000_000;
 
-    /** One huge response under a tiny limit must not lock a client out for days. */
+    /**
+     * The longest wait that a bucket can build up. One huge response under a tiny limit must not
+     * lock a client out for days.
+     */
     private static final long DEBT_NANOS_MAX = 3600 * SECOND;
 
     private static final int FIRST_SWEEP_SIZE = 64;
 
-    /** One amount per second, as the time at which all that was used so far is paid for. */
+    /**
+     * A token bucket for calls or for bytes. Instead of tokens, it stores the time at which
+     * everything used so far is paid for at the allowed rate.
+     */
     private static final class Rate {
         final double nanosEach;
         long paidNanos;
@@ -47,7 +54,10 @@ public final class RateLimiter {
         }
     }
 
-    /** Whose bucket it is. The user is empty if all share it. */
+    /**
+     * Identifies the bucket of one limit and one user. The user is empty if all users share the
+     * bucket.
+     */
     public record BucketKey(RateLimit limit, String user) {}
 
     private final List<RateLimit> limits;
@@ -55,6 +65,8 @@ public final class RateLimiter {
 
     // Guarded by this object's lock.
     private final Map<BucketKey, Bucket> buckets = new HashMap<>();
+
+    /** When there are this many buckets, the idle ones are removed. */
     private int sweepSize = FIRST_SWEEP_SIZE;
 
     /**

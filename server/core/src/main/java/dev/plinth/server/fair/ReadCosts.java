@@ -5,11 +5,11 @@ import java.util.Arrays;
 /**
  * Estimates what a connection's next long read will cost.
  *
- * <p>A read is timed by the clock, so a collection or a busy core makes it look a hundred times as
- * costly. If the estimate followed that, equal connections would seem uneven, and the {@link
- * ContentionDetector} would slow them all. So it uses the quickest of the last reads. The time
- * beyond that is a debt, which later reads pay off in small parts, so that costly reads among cheap
- * ones are not free.
+ * <p>A read is timed by the clock, so a garbage collection or a busy core can make it look a
+ * hundred times as costly. If the estimate followed that, equal connections would seem uneven, and
+ * the {@link ContentionDetector} would slow them all. So the estimate uses the quickest of the last
+ * reads. The time that a read takes beyond that becomes a debt, and a small part of the debt is
+ * added to each later estimate. So costly reads among cheap ones are not free.
  *
  * <p>Any thread. It has no lock, since a lost update does no harm.
  */
@@ -17,10 +17,16 @@ final class ReadCosts {
     private static final int SAMPLES = 8;
     private static final int DEBT_PARTS = 256;
 
-    /** While nobody has to wait, a shorter delay counts as a stall, and not as a debt. */
+    /**
+     * Without contention, excess time up to this is put down to a stall of the process, and adds no
+     * debt.
+     */
     private static final long STALL_NANOS_MAX = 50_000_000;
 
-    /** Enough to get a flood noticed. Nobody pays for long for what it has used alone. */
+    /**
+     * The largest debt without contention. It is enough to get a flood noticed, but a connection
+     * does not pay for long for what it has used alone.
+     */
     private static final long UNCONTENDED_DEBT_NANOS_MAX = 100_000_000;
 
     private static final long UNKNOWN_NANOS = Costs.UNKNOWN * Costs.NANOS_PER_UNIT;
@@ -35,10 +41,12 @@ final class ReadCosts {
         Arrays.fill(times, UNKNOWN_NANOS);
     }
 
+    /** The estimated cost of the next read. */
     long next() {
         return Costs.ofRead(usualBytes, quickestNanos + debtNanos / DEBT_PARTS);
     }
 
+    /** Records the size of a read's response, and the read's duration. */
     void add(long bytes, long nanos, boolean isContended) {
         usualBytes += (bytes - usualBytes) / 4;
         long excess = nanos - quickestNanos;

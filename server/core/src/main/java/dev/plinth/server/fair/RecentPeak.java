@@ -1,7 +1,13 @@
 package dev.plinth.server.fair;
 
-/** The highest value of the last quarter to half of a second. Not thread-safe. */
+/**
+ * Tracks the highest value of the last quarter to half of a second, such as the peak load of a
+ * {@link Flow}. Not thread-safe.
+ */
 final class RecentPeak {
+    /**
+     * A period lasts 2^28 ns, which is 0.27 s. The peak covers the current and the previous period.
+     */
     private static final int PERIOD_BITS = 28;
 
     private long period = Long.MIN_VALUE;

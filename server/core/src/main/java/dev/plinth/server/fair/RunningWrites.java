@@ -3,8 +3,9 @@ package dev.plinth.server.fair;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The writes that run, in the order of their start. The jobs are the links, so this allocates
- * nothing. Guarded by the scheduler's lock.
+ * A list of the running write jobs, in the order of their start, in which the {@link Scheduler}
+ * finds writes that have run for too long. The jobs are the links, so this allocates nothing.
+ * Guarded by the scheduler's lock.
  */
 final class RunningWrites {
     private @Nullable Job oldest;

@@ -12,28 +12,36 @@ import java.util.function.DoubleSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Shares the resources of a process by cost: between keyspaces, then their users, then connections.
+ * Decides which calls of clients run now and which wait, so that a flood from one client does not
+ * delay the others. It shares each {@link Resource} of the process by {@linkplain Costs cost}:
+ * between keyspaces, then their users, then their connections. Each of these is a {@link Flow}, and
+ * each piece of work is a {@link Job}.
  *
  * <p>Everything behind the scheduler serves calls in their order of arrival. So it keeps those
  * queues short, with a {@link ConcurrencyLimit} for each resource, and lets the rest wait here in a
  * fair order ({@link FlowState}). A flow that is within its share of the limit starts at once even
  * if the limit is full. So neither a flood nor calls that are stuck keep it out.
  *
- * <p>The limits apply only while somebody could suffer ({@link ContentionDetector}). Otherwise,
- * everything starts at once, and a busy connection makes jobs only of samples ({@link
- * Flow#sample}).
+ * <p>The limits apply only while some client could be delayed by others ({@link
+ * ContentionDetector}). Otherwise, everything starts at once, and only a sample of a busy
+ * connection's writes become jobs ({@link Flow#sample}).
  *
  * <p>Any thread. No job is called with the lock held.
  */
 public final class Scheduler {
-    /** For each resource. Beyond that, only flows below their share of it may add more. */
+    /**
+     * How many jobs may wait for one resource. Beyond that, a job is queued only if its flow has
+     * less than its share of this number.
+     */
     static final int WAITING_MAX = 1 << 14;
 
+    /** How many jobs of one user may run at a time after skipping the queue. */
     static final int EXEMPT_RUNNING_MAX = 4;
 
     /** One write is being copied while the other is synced. */
     private static final int WRITES_MIN = 2;
 
+    /** The flow of a user or a connection is removed after it has been idle for this long. */
     private static final long IDLE_NANOS = 60_000_000_000L;
 
     /** How long a request that has its turn may take to arrive. Later, it needs another turn. */
@@ -41,7 +49,7 @@ public final class Scheduler {
 
     private static final List<Resource> RESOURCES = List.of(Resource.values());
 
-    /** Ends the pauses of the {@link WriteThrottle}. */
+    /** A timer, with which the scheduler ends the pauses of the {@link WriteThrottle}. */
     public interface Alarm {
         /** Runs a short task later. It is called with the lock held, and must not block. */
         void after(long nanos, Runnable task);
@@ -87,6 +95,7 @@ public final class Scheduler {
         this.root = new Flow(this, null, "");
     }
 
+    /** Returns a resource's limit, after updating whether that limit is strict. */
     private ConcurrencyLimit limitOf(Resource resource) {
         ConcurrencyLimit limit = Objects.requireNonNull(limits.get(resource));
         boolean runsSingly = contention.hasBacklogVictim() && quickWrites.areSeen();
@@ -104,7 +113,8 @@ public final class Scheduler {
     /**
      * Adds a keyspace.
      *
-     * @param othersCost the total cost of what other members have written to its log; quick
+     * @param othersCost returns the total cost of what other members have written to its log; must
+     *     be quick
      */
     public synchronized Flow open(String name, LongSupplier othersCost) {
         Flow keyspace = new Flow(this, root, name);
@@ -142,6 +152,7 @@ public final class Scheduler {
         return contention.isOn();
     }
 
+    /** Starts, queues or refuses a job; see {@link Job#requestTurn}. */
     Job.Outcome requestTurn(
             Job job, Flow connection, Resource resource, long cost, boolean isExempt) {
         long now = nowNanos();
@@ -187,6 +198,10 @@ public final class Scheduler {
         }
     }
 
+    /**
+     * Whether a job must be refused, because the queue is full and its flow has more than its share
+     * of it.
+     */
     private static boolean isFull(FlowState state, FlowState all) {
         // A stream has one job at most, and its events cannot be refused.
         return state.resource != Resource.DELIVERIES
@@ -203,7 +218,7 @@ public final class Scheduler {
         }
     }
 
-    /** Hears of a call that has no job. */
+    /** Shows the contention detector a short call that runs without a job. */
     synchronized void notice(Flow connection, long cost, long nowNanos) {
         contention.observe(connection, cost, root.load, nowNanos);
     }
@@ -286,8 +301,10 @@ public final class Scheduler {
     }
 
     /**
-     * A write that was sent to a leader that has died runs until its timeout. It must not block
-     * writes that the new leader could accept. On a disk that is this slow, the limit only rises.
+     * Stops counting writes that have run for too long while others wait, and starts waiting ones
+     * instead. A write that was sent to a leader that has died runs until its timeout. It must not
+     * block writes that the new leader could accept. If a very slow disk is the cause, the only
+     * effect is that more writes run at a time.
      */
     private void forgetLostWrites(List<Job> started, long now) {
         long lostNanos = limitOf(Resource.WRITES).lostNanos();
@@ -316,6 +333,7 @@ public final class Scheduler {
         limit.done(job, hasWaiters, now);
     }
 
+    /** Starts a keyspace's waiting writes if its pause is over. The alarm calls this. */
     private void resume(FlowState keyspace) {
         long now = nowNanos();
         List<Job> started = new ArrayList<>();
@@ -324,13 +342,15 @@ public final class Scheduler {
                 startWaiting(keyspace, started, now);
             }
             if (started.size() > 1 && keyspace.runningCost > 2 * ConcurrencyLimit.COST_MIN) {
-                // The first ones share a sync with the rest, so they would raise the base.
+                // The first of these writes have started on an idle resource, but share a sync with
+                // the rest. Measuring them as light calls would raise the limit's base.
                 started.forEach(job -> job.lightLoad = 0);
             }
         }
         started.forEach(Job::started);
     }
 
+    /** Removes a running or waiting job from all counts and queues. */
     private void takeOut(Job job) {
         FlowState state = Objects.requireNonNull(job.flowState);
         endArrival(job);
@@ -347,8 +367,9 @@ public final class Scheduler {
     }
 
     /**
-     * Fills the room of a flow and of those above it. Afterwards, a keyspace that waits also has a
-     * running job or a pause, whose end comes here again.
+     * Starts waiting jobs while the ancestors of a flow, or the flow itself, have room, and adds
+     * them to {@code started}. Afterwards, a keyspace that still has waiting jobs also has a
+     * running job or a pause, at whose end this method runs again.
      */
     private void startWaiting(FlowState state, List<Job> started, long now) {
         if (state.parent != null) {
@@ -368,7 +389,11 @@ public final class Scheduler {
         }
     }
 
-    /** Call this once a second, so that no write waits for ever. */
+    /**
+     * Does the periodic work: it ends the turns of requests that have not arrived, drops writes
+     * that have waited too long, and removes idle flows. Call this once a second, so that no write
+     * waits for ever.
+     */
     public void secondPassed() {
         double load = throttle.readLoad();
         long now = nowNanos();

@@ -3,8 +3,9 @@ package dev.plinth.server.fair;
 import java.util.function.LongSupplier;
 
 /**
- * Compares what this member writes to a keyspace's log with what the other members write. Only the
- * log tells a member that its flood delays their clients. Not thread-safe.
+ * Compares what this member writes to a keyspace's log with what the other members write. Each
+ * member schedules only its own clients, so only the log shows that a flood here delays the clients
+ * of other members. Not thread-safe.
  */
 final class SharedLog {
     private static final long PERIOD_NANOS = 250_000_000;
@@ -23,7 +24,10 @@ final class SharedLog {
         this.periodNanos = nowNanos;
     }
 
-    /** Counts a write of this member. Returns the cost of the others' writes since the last one. */
+    /**
+     * Counts a write of this member. Returns the cost of what other members have written since the
+     * previous call.
+     */
     long wrote(long cost) {
         long total = othersTotal.getAsLong();
         long news = total - seenTotal;

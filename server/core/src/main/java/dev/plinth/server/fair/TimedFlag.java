@@ -1,6 +1,9 @@
 package dev.plinth.server.fair;
 
-/** A fact that holds for a while. Guarded by the scheduler's lock, except for {@link #isSet}. */
+/**
+ * A flag that is set until a given time. It does not clear itself: {@link #review} does that once
+ * the time is over. Guarded by the scheduler's lock, except for {@link #isSet}.
+ */
 final class TimedFlag {
     private volatile boolean isSet;
     private long endNanos;

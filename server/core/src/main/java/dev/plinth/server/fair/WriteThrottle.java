@@ -5,21 +5,24 @@ import java.util.function.DoubleSupplier;
 import java.util.function.ObjLongConsumer;
 
 /**
- * Makes a keyspace that floods a member pause after each round of writes, which is as many as the
- * concurrency limit lets run together.
+ * Makes a keyspace that floods a member with writes pause after each round. A round is as many
+ * writes as the {@link ConcurrencyLimit} lets run together.
  *
  * <p>That limit counts only the work that a call waits for, so a flood can fill the processors all
  * the same. The flushes and the slowest member then fall behind, their backlog fills the heap, and
- * its collections stop all keyspaces. So while others are in use, floods pause for up to half of
- * the time. The pauses shrink to nothing on a machine that has processors to spare.
+ * garbage collections stop all keyspaces. So while other keyspaces are in use, a flood pauses for
+ * up to half of the time. The pauses shrink to nothing on a machine that has processors to spare.
  *
  * <p>Guarded by the scheduler's lock, except for {@link #readLoad}.
  */
 final class WriteThrottle {
-    /** Far below the time for which a write may wait. */
+    /** The longest pause. It is far below the time for which a write may wait. */
     private static final long NANOS_MAX = 250_000_000;
 
-    /** A flood that nobody holds back must not starve this member. */
+    /**
+     * Limits {@link #otherMembers}, so that an unthrottled flood on other members does not starve
+     * this one.
+     */
     private static final int OTHER_MEMBERS_MAX = 4;
 
     // Between these loads of the machine, the pauses stay as they are. Both are below a half,
@@ -32,10 +35,16 @@ final class WriteThrottle {
     private final DoubleSupplier machineLoad;
     private final ObjLongConsumer<FlowState> alarm;
 
-    /** The first flood gets the longest pauses. Later ones begin where the last one has ended. */
+    /**
+     * Scales the pauses, from 0 for none to {@link #STEPS} for their full length. The first flood
+     * gets the longest pauses, and a later flood begins with the last one's value.
+     */
     private int step = STEPS;
 
-    /** How many members like this one it would take to write what the others write. */
+    /**
+     * What the other members have written in the last second, divided by what this member has
+     * written.
+     */
     private double otherMembers;
 
     // In this second.
@@ -57,7 +66,10 @@ final class WriteThrottle {
         return step > 0;
     }
 
-    /** Call this for each write that has run, while its state still counts it. */
+    /**
+     * Begins or extends a keyspace's pause if it floods. Call this for each write that has run,
+     * while the keyspace's state still counts it.
+     */
     void wrote(
             FlowState keyspace,
             Job done,
@@ -84,25 +96,30 @@ final class WriteThrottle {
                 alarm.accept(keyspace, nanos);
             }
         } else if (done.sinceNanos - keyspace.pauseBeginNanos < 0) {
-            // The pause counts from the end of the round. Calls that pass it do not extend it.
+            // The pause counts from the end of the round. Writes that have started during the pause
+            // do not extend it.
             long end = now + length(keyspace, now - done.sinceNanos);
             keyspace.pauseEndNanos += Math.max(0, end - keyspace.pauseEndNanos);
         }
     }
 
-    /** All that flood, here and on other members, share the half. */
+    /**
+     * The length of a pause after a round that took this long. At its full length, it ensures that
+     * all flooding keyspaces, here and on other members, together write for half of the time.
+     */
     private long length(FlowState keyspace, long tookNanos) {
         int flooding =
                 Objects.requireNonNull(keyspace.parent).countWaitingBelow()
                         + (keyspace.waiting == 0 ? 1 : 0);
         double writers = flooding * (1 + otherMembers);
-        // Any further time was distance, which keeps nothing busy.
+        // Time beyond what the size explains was spent waiting for other members, which keeps no
+        // processor busy.
         long busyNanos =
                 Math.min(tookNanos, ConcurrencyLimit.SLOW_SIZE_NANOS * keyspace.pausedCost);
         return Math.min(NANOS_MAX, (long) (busyNanos * (2 * writers - 1) * step / STEPS));
     }
 
-    /** Ends a pause, or sets the alarm again if it has been extended. */
+    /** Ends a pause and returns true, or sets the alarm again if the pause has been extended. */
     boolean ends(FlowState keyspace, long now) {
         keyspace.isPausing = keyspace.pauseEndNanos - now > 0;
         if (keyspace.isPausing) {
@@ -111,12 +128,17 @@ final class WriteThrottle {
         return !keyspace.isPausing;
     }
 
-    /** Gets the argument for {@link #secondPassed}. It reads files, so do not hold the lock. */
+    /**
+     * Reads the machine's load for {@link #secondPassed}; NaN unless there is a flood. It reads
+     * files, so do not hold the lock.
+     */
     double readLoad() {
         return hasFlood ? machineLoad.getAsDouble() : Double.NaN;
     }
 
     /**
+     * Adapts the length of the pauses to the machine's load. Call this once a second.
+     *
      * @param othersCost what the other members have written to all logs
      */
     void secondPassed(double load, long othersCost) {

@@ -1,39 +1,43 @@
 package dev.plinth.server.memory;
 
 /**
- * What a store may do with a disk that other stores need too. The defaults limit nothing, and are
- * those of the main store. Any thread.
+ * Limits how much of a disk one store may fill, when the main store and keyspaces share that disk.
+ * The defaults limit nothing, and are those of the main store. Any thread.
  */
 public interface DiskQuota {
     DiskQuota UNLIMITED = new DiskQuota() {};
 
-    /** Whether its clients may add data. It is asked for each put, and by each probe. */
+    /**
+     * Whether the store's clients may add data. This is asked for each put, and by health checks.
+     */
     default boolean mayGrow() {
         return true;
     }
 
     /**
-     * How much the files of its log may take now.
+     * How many bytes the files of the store's write-ahead log may take now.
      *
-     * @param quotaBytes that of its database; negative if there is none
+     * @param quotaBytes the quota of the store's database; negative if there is none
      */
     default long logBytesMax(long quotaBytes) {
         return Long.MAX_VALUE;
     }
 
-    /** Whether it may go on storing a leader's snapshot, of which so many bytes have arrived. */
+    /**
+     * Whether the store may go on storing a leader's snapshot, of which so many bytes have arrived.
+     */
     default boolean mayReceive(long snapshotIndex, long bytes) {
         return true;
     }
 
-    /** Whether it is still behind a snapshot that it was not allowed to receive. */
+    /** Whether the store is still behind a snapshot that {@link #mayReceive} has refused. */
     default boolean lacksSnapshot(long appliedIndex) {
         return false;
     }
 
     /**
-     * Whether the store must stop here, because puts that other members have accepted are taking
-     * the last of this disk. One thread calls this regularly. It may wait for the disk.
+     * Whether the store must stop on this member, because puts that other members have accepted are
+     * taking the last of this disk. One thread calls this regularly. It may wait for the disk.
      *
      * @param isDispensable whether the other members can go on without it
      */
@@ -41,7 +45,7 @@ public interface DiskQuota {
         return false;
     }
 
-    /** Looks at the sizes of its files. Call this regularly. */
+    /** Measures the sizes of the store's files. Call this regularly. */
     default void measure() {}
 
     /** The size of all its files when they were last measured; 0 if they never are. */

@@ -10,20 +10,28 @@ package dev.plinth.server.memory;
  *  shared    = leases + watchers + requests (+ calls, settings and tokens of keyspaces)
  * </pre>
  *
- * <p>Requests get what leases and watchers leave of the shared part, up to the budget. So each of
- * the three can be large, but not all at once. The sums hold from a container of 256 MiB on.
+ * <p>The <i>spared</i> part is the heap that no limit hands out. The <i>budget</i> is the most
+ * memory for the requests and responses of clients. Requests get what leases and watchers leave of
+ * the shared part, up to the budget. So each of the three can be large, but not all at once. The
+ * sums hold from a container of 256 MiB on.
  */
 public record MemoryPlan(long heapBytes) {
     /** The JVM's code, classes and threads, the network's buffers, and a little page cache. */
     static final long PROCESS_BYTES = 128L << 20;
 
-    /** An index of this size is allowed everywhere, so a start need not find out the limit. */
+    /**
+     * A key index of this size is allowed on any machine. So a member with a smaller index need not
+     * find out the machine's memory.
+     */
     public static final long INDEX_BYTES_MIN = 8L << 20;
 
     /** Leases and watchers leave this much of the shared part to requests. */
     public static final long REQUEST_BYTES_MIN = 8L << 20;
 
-    /** The log, each queue of proposals, and a connection's unread responses get such a part. */
+    /**
+     * The log, each queue of proposals, and a connection's unread responses each get an eighth of
+     * the heap.
+     */
     private static final int HEAP_PARTS = 8;
 
     private static final int LEASE_HEAP_PARTS = 3;
@@ -89,8 +97,9 @@ public record MemoryPlan(long heapBytes) {
     }
 
     /**
-     * For the key index: half of what heap and process leave, because its free blocks can take as
-     * much again. A heap that may take most of the memory does not get that full.
+     * The limit for the key index, which is in native memory: half of what the heap and the process
+     * leave, because the index's free blocks can take as much again. The heap counts with at most
+     * half of the memory, because a larger heap does not get that full.
      *
      * @param memoryBytes the memory of the machine or the container
      */
@@ -110,8 +119,9 @@ public record MemoryPlan(long heapBytes) {
     }
 
     /**
-     * For what all connections but the main store's hold besides their calls. It comes from the
-     * spared part of the heap, and from the network's buffers.
+     * The memory that all connections other than the main store's may hold besides their calls,
+     * such as headers and buffers. It comes from the spared part of the heap, and from the
+     * network's buffers.
      */
     public long tenantConnectionBytes() {
         return Math.max(CONNECTION_BYTES_MIN, heapBytes / CONNECTION_HEAP_PARTS);
@@ -146,7 +156,10 @@ public record MemoryPlan(long heapBytes) {
         return (int) Math.min(RESTORE_BYTES_MAX, heapBytes / 4);
     }
 
-    /** The size of a buffer of the store that has {@code fullBytes} beside a large heap. */
+    /**
+     * Scales one of the store's buffers to the heap: it has {@code fullBytes} with a heap of at
+     * least 512 MiB, and proportionally less with a smaller heap.
+     */
     public long bufferBytes(long fullBytes) {
         return fullBytes * Math.min(heapBytes, FULL_BUFFERS_HEAP_BYTES) / FULL_BUFFERS_HEAP_BYTES;
     }

@@ -8,11 +8,14 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An amount of memory for which calls wait in the order of their arrival.
+ * A limited amount of memory from which calls take what they need, and for which they wait in the
+ * order of their arrival. It only counts bytes, and allocates nothing. Its usual limit is called
+ * the <i>room</i>.
  *
- * <p>Small and large amounts wait separately, and small ones always have a sixteenth of the room.
- * So a burst of large calls does not delay the small ones. An amount of more than half of the room
- * may exceed it, up to a second limit for all large ones together.
+ * <p>Small amounts, up to 64 KiB, and large amounts wait in separate queues, and small ones always
+ * have a sixteenth of the room. So a burst of large calls does not delay the small ones. A single
+ * amount of more than half of the room may exceed the room, as long as all large amounts together
+ * stay within a second limit.
  *
  * <p>Any thread. While nobody waits, taking and giving back cost one atomic operation each. No
  * waiter is called with the lock held.
@@ -20,15 +23,24 @@ import org.jspecify.annotations.Nullable;
 public final class MemoryPool {
     static final int SMALL_BYTES_MAX = 64 << 10;
 
-    /** Waiters give up after so many seconds in which none of their size has got its memory. */
+    /**
+     * Waiters are refused after this many seconds in which no waiter of their queue has got its
+     * memory.
+     */
     static final int STALLED_SECONDS_MAX = 30;
 
-    /** From then on, the first waiter is about to be turned away, and those behind it count too. */
+    /**
+     * After a queue has stalled for this long, its first waiter is about to be refused. {@link
+     * #firstNeededOf} then also considers the waiters behind it.
+     */
     private static final int LAST_CHANCE_SECONDS = STALLED_SECONDS_MAX - 3;
 
     private static final int RESERVE_PARTS = 16;
 
-    /** A call that waits. It is told once, unless it cancels. Neither method may take long. */
+    /**
+     * A call that waits for memory. Unless it cancels, it gets one call of {@link #granted} or
+     * {@link #stalled}, which must not take long.
+     */
     public interface Waiter {
         /** How much it waits for. Must not change. */
         long bytes();
@@ -36,22 +48,24 @@ public final class MemoryPool {
         /** The memory is now taken for it. */
         void granted();
 
-        /** The holders of the memory do not give it back. */
+        /**
+         * The waiter is refused, because the holders of the memory have not given it back in time.
+         */
         void stalled();
     }
 
-    /** The amounts of one size. */
+    /** The taken memory and the queue for either the small or the large amounts. */
     private static final class Lane {
         final AtomicLong taken = new AtomicLong();
 
-        /** Each with the value of {@link #seconds} at its arrival. */
+        /** The waiters, oldest first, each with the value of {@link #seconds} at its arrival. */
         final SequencedMap<Waiter, Long> waiters = new LinkedHashMap<>();
 
         volatile int waiting;
         int stalledSeconds;
     }
 
-    /** What the small and the large amounts would take. */
+    /** The totals of the small and of the large amounts, for trying out what would fit. */
     private record Taken(long small, long large) {
         Taken with(long bytes, int sign) {
             return bytes <= SMALL_BYTES_MAX
@@ -90,9 +104,10 @@ public final class MemoryPool {
     }
 
     /**
-     * Chooses which amount to take back for a waiter that is next in line and has waited for a
-     * whole second. The amount belongs to a set that makes enough room for that waiter, and from
-     * which none can be left out.
+     * Chooses a holder whose memory should be taken back, so that the next waiter can go on. That
+     * waiter must have waited for a whole second. This finds a set of the given amounts that makes
+     * enough room for the waiter and from which none can be left out, and returns the first of
+     * them.
      *
      * @param amounts taken amounts that could be taken back; earlier ones are preferred
      * @return the amount's index, or -1 if nobody needs them or all of them would not be enough
@@ -119,7 +134,10 @@ public final class MemoryPool {
         return -1;
     }
 
-    /** Spares each amount, from the last to the first, beside which the waiter still fits. */
+    /**
+     * Goes through the amounts from the last to the first, and leaves each to its holder if the
+     * waiter still fits. Returns the index of the first amount that must be taken back, or -1.
+     */
     private int firstNeededFor(long bytes, long[] amounts, Taken rest) {
         Taken spared = rest;
         int first = -1;
@@ -139,14 +157,14 @@ public final class MemoryPool {
         return bytes <= limitFor(bytes, taken.small(), taken.large()) - ofSameSize;
     }
 
-    /** Takes an amount if it fits and has nobody to wait behind. */
+    /** Takes an amount and returns true, if it fits and no waiter is in its queue. */
     public boolean tryTake(long bytes) {
         return laneOf(bytes).waiting == 0 && takeIfFits(bytes, 0);
     }
 
     /**
-     * Takes an amount before those that wait, if it fits in place of an earlier one. The caller
-     * then gives the earlier one back.
+     * Takes an amount ahead of all waiters, if it fits in place of an amount that the caller holds.
+     * The caller must then give that earlier amount back.
      */
     public boolean tryTakeInstead(long bytes, long earlierBytes) {
         return takeIfFits(bytes, laneOf(bytes).equals(laneOf(earlierBytes)) ? earlierBytes : 0);
@@ -178,7 +196,10 @@ public final class MemoryPool {
         return true;
     }
 
-    /** How much all amounts of this size may take together, beside those of the other size. */
+    /**
+     * The limit for the total of the lane to which {@code bytes} belongs, given what the two lanes
+     * hold.
+     */
     private long limitFor(long bytes, long smallBytes, long largeBytes) {
         long room = roomBytes.getAsLong();
         long reserve = room / RESERVE_PARTS;
@@ -190,7 +211,7 @@ public final class MemoryPool {
                 : room - Math.max(reserve, smallBytes);
     }
 
-    /** Queues a waiter. It may be told within this call. */
+    /** Queues a waiter. Its callback may run within this call. */
     public void await(Waiter waiter) {
         Lane lane = laneOf(waiter.bytes());
         synchronized (this) {
@@ -218,6 +239,7 @@ public final class MemoryPool {
         return wasWaiting;
     }
 
+    /** Grants memory to the waiters at the head of both queues, as long as their amounts fit. */
     private void admit() {
         admit(small);
         admit(large);

@@ -4,8 +4,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How much of one kind of memory a store may use. That is all that the process has, until other
- * stores share it. Any thread.
+ * How much of one kind of memory a store may use, where a store is the main store or a keyspace. A
+ * store that is alone may use all that the process has of this kind. While there are keyspaces, an
+ * {@link Allocation} sets its limit. Any thread.
  */
 public final class MemoryQuota {
     /** The store's part of the memory, while others share it. Its methods must not block. */
@@ -16,10 +17,12 @@ public final class MemoryQuota {
         /** What it may use if the others use nothing. */
         long maxBytes();
 
-        /** Takes note of {@link MemoryQuota#usedBytes}. */
+        /**
+         * Reads {@link MemoryQuota#usedBytes} again, so that the limits of all stores can follow.
+         */
         void refresh();
 
-        /** The store needs more than its limit. */
+        /** Reports that the store needs more than its limit. */
         void reportShortage();
     }
 
@@ -32,13 +35,19 @@ public final class MemoryQuota {
         return new MemoryQuota().withTotal(() -> totalBytes);
     }
 
-    /** Sets what the process has. */
+    /**
+     * Sets the function that returns how much of this memory the whole process has. Returns this
+     * quota.
+     */
     public MemoryQuota withTotal(LongSupplier totalBytes) {
         total = totalBytes;
         return this;
     }
 
-    /** Sets what tells the store's use, on any thread. */
+    /**
+     * Sets the function that returns how much the store uses. Any thread may call that function.
+     * Returns this quota.
+     */
     public MemoryQuota withUsage(LongSupplier usedBytes) {
         used = usedBytes;
         return this;

@@ -19,7 +19,7 @@ public final class StoreQuotas {
         WRITE_BUFFER,
         /** Requests and responses. */
         REQUESTS,
-        /** Received bytes of requests that have no memory yet. */
+        /** Received bytes of requests for which no memory is reserved yet. */
         UNRESERVED,
         /** Requests, watchers and leases together. */
         SHARED,
@@ -46,7 +46,10 @@ public final class StoreQuotas {
         return Objects.requireNonNull(quotas.get(kind));
     }
 
-    /** Notes what the store has given back without saying so. Call this regularly. */
+    /**
+     * Reads the use of each kind again, because a store may free memory without reporting it. Call
+     * this regularly.
+     */
     public void refresh() {
         quotas.values().forEach(MemoryQuota::refresh);
     }

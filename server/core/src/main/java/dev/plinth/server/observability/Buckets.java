@@ -28,6 +28,7 @@ public final class Buckets {
         return new Buckets(bounds);
     }
 
+    /** Creates buckets with these bounds, which must be in ascending order. */
     public static Buckets of(double... bounds) {
         return new Buckets(bounds.clone());
     }

@@ -9,7 +9,10 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** All series with the same name, sorted by label values. Any thread. */
+/**
+ * One metric in the sense of Prometheus: a name, a type, a help text, and a {@link Series} for each
+ * combination of label values. The series are sorted by their label values. Any thread.
+ */
 final class Family {
     /** The type of metric, as named in the text formats. */
     enum Type {
@@ -96,7 +99,10 @@ final class Family {
         return labelNames;
     }
 
-    /** Scripts search the metrics as text, so labels have the same order as in etcd. */
+    /**
+     * The indexes of the labels in the order of their output, which is by name as in etcd. Scripts
+     * search the metrics as text, so the order matters.
+     */
     List<Integer> labelOrder() {
         return labelOrder;
     }

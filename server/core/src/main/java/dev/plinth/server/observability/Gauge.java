@@ -2,7 +2,7 @@ package dev.plinth.server.observability;
 
 import java.util.concurrent.atomic.AtomicLong;
 
-/** An integer that can go up and down. Any thread. */
+/** A metric whose value is an integer that can go up and down. Any thread. */
 public final class Gauge implements Series {
     private final AtomicLong value = new AtomicLong();
 

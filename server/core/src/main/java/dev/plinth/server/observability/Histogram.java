@@ -4,7 +4,8 @@ import java.util.concurrent.atomic.DoubleAdder;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * Counts how many values are in each range, and their sum. Any thread; adding allocates nothing.
+ * A metric that counts how many observed values fall into each of its {@link Buckets}, and adds
+ * them up. Any thread; adding allocates nothing.
  */
 public final class Histogram implements Series {
     private static final double NANOS = 1e9;

@@ -8,7 +8,10 @@ import java.util.Arrays;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Formats values as JSON. Numbers keep all 64 bits; durations use Go's format. */
+/**
+ * Formats the values of a log line's fields as JSON. Numbers keep all 64 bits; durations use Go's
+ * format.
+ */
 final class JsonText {
     private JsonText() {}
 

@@ -3,9 +3,10 @@ package dev.plinth.server.observability;
 import java.util.Arrays;
 
 /**
- * Limits repeated lines. Of lines with the same level and message, only the first 100 per second
- * pass, and then every 100th. The counters are in a hash table, so two messages may share one.
- * While one of them floods the log, single lines of the other may then be missing too.
+ * Limits repeated log lines, as etcd's logger does. Of lines with the same level and message, only
+ * the first 100 per second pass, and then every 100th. The counters are in a hash table, so two
+ * messages may share one. While one of them floods the log, single lines of the other may then be
+ * missing too.
  *
  * <p>Not thread-safe: the sink calls it with its lock held.
  */

@@ -29,7 +29,10 @@ public final class Log implements System.Logger {
             Pattern.compile("(.*?): ([a-z-]+=[^,]*(?:, [a-z-]+=[^,]*)*)");
     private static final Pattern PLACEHOLDER = Pattern.compile("\\{(\\d{1,2})}");
 
-    /** What all loggers of one part of the process have in common. */
+    /**
+     * The field that begins each line of a {@link #scoped} logger, and the two tests that turn its
+     * lines into debug lines.
+     */
     private record Scope(
             String key, String value, Predicate<LogLevel> isRoutine, Predicate<String> isSurplus) {}
 
@@ -81,19 +84,20 @@ public final class Log implements System.Logger {
     }
 
     /**
-     * A logger for one of many like parts. All its lines begin with this field, and so do those of
-     * the loggers that are made from it.
+     * Returns a logger for one of many similar parts of the process, such as a keyspace. All its
+     * lines begin with the given field, and so do those of the loggers that are made from it.
      *
-     * @param isRoutine whether lines of a level are only for debugging at the moment
+     * @param isRoutine returns true for the levels whose lines should be logged as debug lines at
+     *     the moment
      */
     public Log scoped(String key, String value, Predicate<LogLevel> isRoutine) {
         return scoped(key, value, isRoutine, _ -> false);
     }
 
     /**
-     * The same, for parts that may repeat each other.
+     * Returns a scoped logger that can also suppress warnings which many parts repeat.
      *
-     * @param isSurplus is asked once for the message of each warning, and makes it a debug line
+     * @param isSurplus is called once with the message of each warning; true makes it a debug line
      */
     public Log scoped(
             String key, String value, Predicate<LogLevel> isRoutine, Predicate<String> isSurplus) {
@@ -101,8 +105,8 @@ public final class Log implements System.Logger {
     }
 
     /**
-     * For events that hundreds of like parts have at once. In a {@link #scoped} logger, its info
-     * lines are only for debugging. Any other logger stays as it is.
+     * Returns a logger for events that hundreds of keyspaces have at once. If this logger is {@link
+     * #scoped}, the result logs info lines as debug lines. Otherwise it is this logger.
      */
     public Log quietAmongMany() {
         Scope own = scope;
@@ -115,6 +119,7 @@ public final class Log implements System.Logger {
                         own.isSurplus());
     }
 
+    /** The level at which a line is really logged. */
     private LogLevel shown(LogLevel level) {
         return scope != null && scope.isRoutine().test(level) ? LogLevel.DEBUG : level;
     }

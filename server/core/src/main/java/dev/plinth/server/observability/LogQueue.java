@@ -10,9 +10,9 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongFunction;
 
 /**
- * The lines on their way to one target of the log. A thread of its own writes them, so that nobody
- * who logs waits for a pipe that is not read or a disk that hangs. Each write must be one whole
- * line.
+ * A queue of log lines in front of one output of the log, its <i>target</i>. A thread of its own
+ * writes them, so that nobody who logs waits for a pipe that is not read or a disk that hangs. Each
+ * write must be one whole line.
  *
  * <p>If more than {@value #WAITING_BYTES_MAX} bytes wait, the older half is dropped: the last lines
  * tell why a process has ended. Lines that the target refuses are dropped too. Once the target
@@ -134,7 +134,10 @@ final class LogQueue extends OutputStream {
         }
     }
 
-    /** Returns how many dropped lines the target has yet to hear of. */
+    /**
+     * Writes a line, after a notice about the {@code missing} lines if there are any. Returns how
+     * many dropped lines no notice has reported yet.
+     */
     private long deliver(byte[] line, long missing) {
         long untold = missing > 0 && !takes(notice.apply(missing)) ? missing : 0;
         if (takes(line)) {
@@ -144,6 +147,7 @@ final class LogQueue extends OutputStream {
         return untold + 1;
     }
 
+    /** Writes a line to the target. Returns false if that fails. */
     private boolean takes(byte[] line) {
         try {
             target.write(line);

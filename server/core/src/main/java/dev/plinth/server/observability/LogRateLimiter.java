@@ -3,8 +3,9 @@ package dev.plinth.server.observability;
 import java.time.InstantSource;
 
 /**
- * Limits a log line that strangers can cause for days, for which {@link LineSampler} would pass
- * gigabytes. The first lines all pass, and then one per second. Thread-safe.
+ * Limits a log line that unauthenticated clients can cause for days, such as the warning about a
+ * failed handshake. {@link LineSampler} alone would let gigabytes through. The first 100 lines all
+ * pass, and then one per second. Thread-safe.
  */
 public final class LogRateLimiter {
     private static final long BURST = 100;

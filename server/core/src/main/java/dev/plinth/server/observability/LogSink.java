@@ -22,7 +22,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Formats lines and writes each one to every target with a single call.
+ * The output side of the server's log. It formats the lines of all {@link Log}s, and writes each
+ * line to every target, such as a file or standard error, with a single call.
  *
  * <pre>
  *  {"level":"info","ts":"2026-01-02T15:04:05.000000Z","logger":"raft","caller":"core/File.java:12",
@@ -119,7 +120,10 @@ public final class LogSink {
         configure(new Settings(settings.level(), settings.format(), queued));
     }
 
-    /** The same for a stream that gets other text than the log's lines. */
+    /**
+     * Returns a stream that writes to the target in the background, through a queue that {@link
+     * #drain} waits for. It may also be used for other text than the log's lines.
+     */
     public OutputStream queued(OutputStream target, ThreadFactory threads) {
         LogQueue queue = new LogQueue(target, this::notice, dropped, threads);
         queues.add(queue);
@@ -303,7 +307,10 @@ public final class LogSink {
         }
     }
 
-    /** Numbers a key that the line has already: parsers drop one value, or refuse the line. */
+    /**
+     * Returns the key, with a number appended if the line has that key already. With a duplicate
+     * key, parsers drop one value or refuse the line.
+     */
     private static String unused(String key, Set<String> used) {
         String result = key;
         for (int number = 2; !used.add(result); number++) {

@@ -48,7 +48,8 @@ public final class Metrics {
     }
 
     /**
-     * A counter that etcd has removed, and that exists while the member runs as a version with it.
+     * Registers a counter that newer versions of etcd have removed. It is exported only while
+     * {@code exists} says that the member runs as a version that has it.
      */
     public void formerCounter(
             String name, String help, BooleanSupplier exists, DoubleSupplier value) {
@@ -94,7 +95,10 @@ public final class Metrics {
                 });
     }
 
-    /** The same with several labels, whose values are the keys of the map. */
+    /**
+     * Numbers that can go up and down, with several labels, returned by a function. The keys of its
+     * map are the label values.
+     */
     public void gauges(
             String name,
             String help,

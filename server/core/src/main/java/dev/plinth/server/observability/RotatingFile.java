@@ -159,7 +159,7 @@ public final class RotatingFile extends OutputStream {
         }
     }
 
-    /** Newest first. */
+    /** Lists the rotated files, newest first. */
     private List<Path> putAside() throws IOException {
         List<Path> found = new ArrayList<>();
         try (Stream<Path> all = Files.list(file.getParent())) {

@@ -13,9 +13,9 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The spans between the calls and the collector. It counts those that find no room and those that
- * the collector does not take, and logs their number once the collector takes spans again. No call
- * waits for it. Any thread.
+ * Queues the finished tracing spans of calls, and exports them in batches to the OpenTelemetry
+ * collector. It counts the spans that find no room and those that the collector does not take, and
+ * logs their number once the collector takes spans again. No call waits for it. Any thread.
  */
 final class SpanQueue implements SpanProcessor {
     static final int WAITING_MAX = 2048;
@@ -28,7 +28,8 @@ final class SpanQueue implements SpanProcessor {
 
     SpanQueue(SpanExporter collector, Log log) {
         this.log = log;
-        // It never fills up, because it would not tell what it drops.
+        // The library's own queue is so large that it never fills up, because it would not tell
+        // what it drops.
         this.batches =
                 BatchSpanProcessor.builder(new Exporter(collector))
                         .setMaxQueueSize(2 * WAITING_MAX)

@@ -4,8 +4,8 @@
  * <p>{@link dev.plinth.server.observability.Log} writes the process log in etcd's format: one JSON
  * object per line or tab-separated text, with the fields in etcd's order and repeated lines
  * limited. Engine modules log through {@link System.Logger}, and {@link
- * dev.plinth.server.observability.SinkLoggerFinder} connects them to this log. A line is written
- * before the call returns, because the process may end right after it.
+ * dev.plinth.server.observability.SinkLoggerFinder} connects them to this log. The server writes
+ * the lines on background threads, so it must call {@code Log.drain} before the process ends.
  *
  * <p>{@link dev.plinth.server.observability.Metrics} holds counters, gauges and histograms with the
  * names that dashboards expect. Any thread may log and count.

@@ -8,7 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Lends a connection one of the few buffers that its event loop keeps. Most buffers are released
- * within the read or flush that needs them, so the allocator is not worth its code.
+ * within the read or flush that needs them, and reusing one runs far less code than Netty's
+ * allocator.
  *
  * <p>A buffer that is still in use when the loan ends stays with its user. It may be mostly empty,
  * so that connection then has to do without loans for a while.
@@ -41,9 +42,10 @@ public final class BufferLoan {
     BufferLoan() {}
 
     /**
-     * An empty direct buffer, which its user releases as any other.
+     * Begins a loan, and returns an empty direct buffer, which its user releases like any other.
      *
-     * @return null if the previous loan has not ended, or ended badly
+     * @return null if the previous loan has not ended, or a recent buffer was still in use when its
+     *     loan ended
      */
     @Nullable ByteBuf begin(ByteBufAllocator allocator) {
         if (lent != null) {

@@ -19,7 +19,10 @@ public final class ChunkWriter {
     private final ChannelHandlerContext codec;
     private final BufferLoan loan = new BufferLoan();
 
-    /** Writes past the HTTP codec that has sent the head of the response. */
+    /**
+     * Creates a writer that bypasses the HTTP codec, after that codec has sent the head of the
+     * response.
+     */
     public ChunkWriter(ChannelHandlerContext codec) {
         this.codec = codec;
         SslHandler tls = codec.pipeline().get(SslHandler.class);

@@ -57,7 +57,7 @@ public final class ListeningSocket implements AutoCloseable {
     }
 
     /**
-     * The same for a socket that listens already.
+     * Wraps a socket that is listening already, without accepting yet.
      *
      * @param bootstrap its channel factory returns that socket
      */

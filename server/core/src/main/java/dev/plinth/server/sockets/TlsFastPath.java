@@ -26,8 +26,9 @@ import org.jspecify.annotations.Nullable;
  *  socket ── Reader ── SslHandler ── Writer ── protocol
  * </pre>
  *
- * <p>Records must reach the engine in order. So each side goes past the handler only while that
- * holds nothing of its direction.
+ * <p>Records must reach the engine in order. So the reader bypasses the {@code SslHandler} only
+ * while that holds no incoming bytes, and the writer only while it holds no outgoing bytes. Below,
+ * "the handler" is always the {@code SslHandler}.
  */
 public final class TlsFastPath {
     private static final int HEADER_BYTES = 5;
@@ -37,7 +38,10 @@ public final class TlsFastPath {
     /** Leaves room in a loaned buffer for what encryption adds. */
     private static final int PLAIN_BYTES_MAX = BufferLoan.BYTES - 512;
 
-    /** The place of the {@link SslHandler} while messages may go past it. */
+    /**
+     * The handler's context while messages may bypass it; null before the end of the handshake, and
+     * once the fast path is off.
+     */
     private @Nullable ChannelHandlerContext established;
 
     private boolean isOff;
@@ -89,6 +93,10 @@ public final class TlsFastPath {
         return bytes.internalNioBuffer(bytes.writerIndex(), bytes.writableBytes());
     }
 
+    /**
+     * Decrypts the incoming records itself if they are complete and short, and passes all others to
+     * the handler.
+     */
     private final class Reader extends ChannelInboundHandlerAdapter {
         private final BufferLoan loan = new BufferLoan();
 
@@ -99,7 +107,8 @@ public final class TlsFastPath {
         /** How many reads are within the handler. A local channel may nest them. */
         private int passing;
 
-        // Where the data has gone since the last completed read.
+        // Since the last channelReadComplete: whether data was passed to the handler, and whether
+        // data was decrypted here.
         private boolean hasPassed;
         private boolean hasDecrypted;
 
@@ -126,7 +135,10 @@ public final class TlsFastPath {
             }
         }
 
-        /** Whether these are complete records of data, and next in order. */
+        /**
+         * Whether the buffer is short and has only complete records of application data, and the
+         * handler holds no earlier bytes.
+         */
         private boolean isWhole(ByteBuf in) {
             if (headerBytes + missingBytes + passing > 0 || !isShort(in, BufferLoan.BYTES)) {
                 return false;
@@ -153,7 +165,10 @@ public final class TlsFastPath {
             }
         }
 
-        /** Leaves in the buffer what the handler has to see. */
+        /**
+         * Decrypts records into {@code plain}, and passes the result to the protocol. Bytes that
+         * the handler has to see remain in {@code in}.
+         */
         private void decrypt(ByteBuf in, ByteBuf plain, ChannelHandlerContext tls) {
             SSLException failure = null;
             try {
@@ -183,7 +198,8 @@ public final class TlsFastPath {
             SSLEngineResult result = handler(tls).engine().unwrap(content(in), room(plain));
             plain.writerIndex(plain.writerIndex() + result.bytesProduced());
             if (result.getStatus() == Status.CLOSED) {
-                // The engine reads no more. It tells the handler so, when that brings the record.
+                // The peer has closed the session. The record stays in the buffer, so that the
+                // handler learns of the close from the engine too.
                 turnOff();
                 return;
             }
@@ -198,7 +214,10 @@ public final class TlsFastPath {
             }
         }
 
-        /** The handler would ask for more data if it has passed on none, even without auto-read. */
+        /**
+         * Skips the handler if it got none of this read's data. It would otherwise ask for another
+         * read, even without auto-read.
+         */
         @Override
         public void channelReadComplete(ChannelHandlerContext ctx) {
             ChannelHandlerContext tls = established;
@@ -209,10 +228,12 @@ public final class TlsFastPath {
         }
     }
 
+    /** Encrypts short outgoing messages itself, and passes all others to the handler. */
     private final class Writer extends ChannelOutboundHandlerAdapter {
         private final BufferLoan loan = new BufferLoan();
 
-        // The handler holds nothing while these two counts of its writes are equal.
+        // How many writes were passed to the handler, and how many of them were flushed. It holds
+        // nothing while the two are equal.
         private long passed;
         private long flushed;
 

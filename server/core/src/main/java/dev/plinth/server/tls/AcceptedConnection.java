@@ -33,10 +33,11 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Comes after the TLS handler of an accepted connection. After the handshake, even if it resumed a
- * session, this checks that the client's certificate is not revoked and matches its address.
- * Nothing passes before that, not even the event of the handshake. If the connection is rejected,
- * it logs the reason. Otherwise it leaves the pipeline.
+ * The handler that checks a client after its TLS handshake, and comes right after the TLS handler.
+ * Even if the client has resumed a session, it checks that the certificate is not revoked and, if
+ * required, matches the client's address. Later handlers see nothing before that, not even the
+ * event of the handshake. If the connection is rejected, this logs the reason. Otherwise it leaves
+ * the pipeline.
  */
 final class AcceptedConnection extends ChannelInboundHandlerAdapter {
     /**
@@ -68,6 +69,11 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
 
     private boolean isAccepted;
     private boolean isRejected;
+
+    /**
+     * Whether the handshake has failed with BoringSSL, so that the client's next connection gets
+     * the JDK's engine.
+     */
     private boolean mayWorkNextTime;
 
     AcceptedConnection(Rules rules) {
@@ -131,7 +137,10 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** Waits for DNS servers, so this must not run on the event loop. */
+    /**
+     * Accepts the client if its certificate matches its address, and rejects it otherwise. It waits
+     * for DNS servers, so it must not run on the event loop.
+     */
     private void match(
             ChannelHandlerContext ctx,
             SslHandshakeCompletionEvent handshake,
@@ -165,7 +174,10 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                         .formatted(remote.getHostAddress(), names.hosts(), addresses);
     }
 
-    /** The next handlers start with the event, and may then decide themselves when to read. */
+    /**
+     * Passes the handshake's event and the early data to the next handlers, and leaves the
+     * pipeline. They get the event first, and may then decide themselves when to read.
+     */
     private void accept(ChannelHandlerContext ctx, SslHandshakeCompletionEvent handshake) {
         isAccepted = true;
         ctx.fireUserEventTriggered(handshake);

@@ -6,7 +6,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 
-/** Whether a certificate is for the address from which a connection comes. */
+/**
+ * Tests whether a client's certificate names the address from which its connection comes. The
+ * components are the DNS names and IP addresses in the certificate.
+ */
 record AddressMatch(List<String> hosts, List<InetAddress> addresses) {
     private static String withoutRoot(String host) {
         String lower = host.toLowerCase(Locale.ROOT);

@@ -22,7 +22,10 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Finds what is wrong with a member's TLS files, by the code that the member runs. */
+/**
+ * Finds problems in a member's TLS files without starting the member, such as certificates that
+ * expire soon or lack an advertised host. It uses the same code as a running member.
+ */
 public final class CertificateAudit {
     /** How serious a finding is. */
     public enum Level {

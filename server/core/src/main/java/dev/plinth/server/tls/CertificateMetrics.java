@@ -12,13 +12,16 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Tells when the certificates expire that are in use, which may not be those in the files. */
+/**
+ * Exports the days until each certificate and CA in use expires. These may differ from the ones in
+ * the files, if a changed file was refused.
+ */
 public final class CertificateMetrics {
     private static final double SECONDS_PER_DAY = 24 * 60 * 60;
 
     private CertificateMetrics() {}
 
-    /** Each scrape looks at the files, like a new connection. */
+    /** Registers the metric. Each scrape reads the files again, as a new connection does. */
     public static void register(
             Metrics metrics, List<ReloadingTlsContext> sides, InstantSource clock) {
         metrics.gauges(

@@ -36,7 +36,7 @@ public final class ClientTls {
         }
     }
 
-    /** The files and settings. */
+    /** The certificate, CAs and settings of these connections. */
     public ReloadingTlsContext side() {
         return dialer.side();
     }

@@ -84,7 +84,7 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
         return Stream.of(client, metrics).filter(Objects::nonNull).map(ServerTls::side);
     }
 
-    /** TLS for a client URL. */
+    /** TLS for a client URL; null if the URL does not use TLS. */
     public @Nullable ServerTls of(ListenUrl url) {
         if (client == null || !url.isSecure()) {
             return null;

@@ -5,7 +5,7 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The client of an accepted connection.
+ * What the TLS handshake has revealed about the client of an accepted connection.
  *
  * @param commonName common name in the client's certificate; empty if it sent none
  * @param serverName the name that a client has asked for, in lower case; empty if it sent none

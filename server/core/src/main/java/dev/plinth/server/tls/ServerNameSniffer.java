@@ -9,23 +9,26 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Notes the server name in a client's first message, and leaves the pipeline. The engines cannot
- * tell it: the JDK's ignores the name here, and a resumed session may have that of an earlier
- * connection.
+ * Records the server name (SNI) in a client's TLS ClientHello, and leaves the pipeline. The TLS
+ * engines cannot be asked for it: the JDK's engine is set to ignore the name, and a resumed session
+ * may have the name of an earlier connection.
  */
 final class ServerNameSniffer extends AbstractSniHandler<Boolean> {
     private static final AttributeKey<String> NAME =
             AttributeKey.valueOf(ServerNameSniffer.class, "name");
 
-    /** As in Go. */
+    /** The longest ClientHello that is accepted, the same as in Go. */
     private static final int HELLO_BYTES_MAX = 64 << 10;
 
-    /** The handler behind this one has the time limit. */
+    /** Sets no timeout (0), because the next handler limits the time of the whole handshake. */
     ServerNameSniffer() {
         super(HELLO_BYTES_MAX, 0);
     }
 
-    /** In lower case; empty if the client has sent none. */
+    /**
+     * The server name that a connection's client has asked for, in lower case; empty if it has sent
+     * none.
+     */
     static String of(Channel connection) {
         return Objects.requireNonNullElse(connection.attr(NAME).get(), "");
     }

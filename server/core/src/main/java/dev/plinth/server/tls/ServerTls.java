@@ -101,7 +101,7 @@ public final class ServerTls {
                 false);
     }
 
-    /** The same for a listener that also accepts connections without TLS. */
+    /** Returns a copy for a listener that also accepts connections without TLS. */
     ServerTls optional() {
         return new ServerTls(side, settings, rules, true);
     }
@@ -122,7 +122,7 @@ public final class ServerTls {
         }
     }
 
-    /** The files and settings. */
+    /** The certificate, CAs and settings of this listener. */
     public ReloadingTlsContext side() {
         return side;
     }
