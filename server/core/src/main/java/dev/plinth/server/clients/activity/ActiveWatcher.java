@@ -1,7 +1,8 @@
 package dev.plinth.server.clients.activity;
 
 /**
- * A watcher that exists.
+ * Describes an open watcher to the {@link CallObserver}s: where its client is, who the user is, and
+ * which key it watches.
  *
  * @param user empty without authentication
  * @param key its key, or the start of its range; do not change it

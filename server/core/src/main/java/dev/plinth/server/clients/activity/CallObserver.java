@@ -1,6 +1,10 @@
 package dev.plinth.server.clients.activity;
 
-/** Is told what clients do, on the threads that serve them. It must be quick and never block. */
+/**
+ * Receives the finished calls of clients and the events that their watchers get, for the audit log
+ * or {@code plinth ctl top}. It runs on the threads that serve the clients, so it must be quick and
+ * never block.
+ */
 public interface CallObserver {
     /** A call has its result. */
     void ended(EndedCall call);

@@ -10,8 +10,9 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Passes a member's calls on to whoever observes them at the moment. Any thread. Observers come and
- * go, so this also knows the streams of watchers, which outlast them.
+ * Passes a member's finished calls on to the {@link CallObserver}s that are registered at the
+ * moment. It also keeps track of all watch streams, so that an observer can list the watchers that
+ * were created before it. Any thread.
  */
 public final class CallObservers {
     /** A stream with watchers. */
@@ -33,7 +34,9 @@ public final class CallObservers {
         this.users = users;
     }
 
-    /** Whether it is worth describing a call. */
+    /**
+     * Whether there is any observer. Without one, the caller need not create an {@link EndedCall}.
+     */
     public boolean isActive() {
         return !observers.isEmpty();
     }
@@ -42,7 +45,7 @@ public final class CallObservers {
         observers = Stream.concat(observers.stream(), Stream.of(observer)).toList();
     }
 
-    /** Stops that. Calls that are ending at this moment may still reach the observer. */
+    /** Removes an observer. Calls that are ending at this moment may still reach it. */
     public synchronized void remove(CallObserver observer) {
         observers = observers.stream().filter(other -> !other.equals(observer)).toList();
     }
@@ -66,7 +69,10 @@ public final class CallObservers {
         }
     }
 
-    /** The user who made a call, also if it was refused before anybody asked. Empty for none. */
+    /**
+     * The user who made a call; empty for none. If the call was refused before its user was
+     * identified, this looks the user up.
+     */
     public String userOf(EndedCall call) {
         return call.identified() == null ? users.apply(call.call()) : call.identified();
     }
@@ -76,7 +82,7 @@ public final class CallObservers {
         streams.add(stream);
     }
 
-    /** Ends that. */
+    /** Removes a stream that {@link #opened} has added. */
     public void closed(WatcherSource stream) {
         streams.remove(stream);
     }

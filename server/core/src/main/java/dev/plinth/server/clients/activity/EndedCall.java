@@ -6,13 +6,15 @@ import io.grpc.Status;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call that has its result. On a stream, each request to watch or to renew a lease counts as a
- * call. Creating this costs nothing but the object; the methods do the work.
+ * Describes a finished call to the {@link CallObserver}s. On a stream, each request to watch or to
+ * renew a lease counts as a call. Creating this costs nothing but the object; the methods do the
+ * work.
  *
  * @param call the call, or its stream
  * @param origin where it comes from
  * @param identified the user, if the call has got as far as finding it out
- * @param asked a message or a {@link KeptRequest}; null if no valid request has arrived
+ * @param asked the request, as a message or a {@link KeptRequest}; null if no valid request has
+ *     arrived
  * @param startNanos when the call arrived, in monotonic time
  * @param waitedNanos how long after that it got its turn; 0 if it was never held back
  * @param result how it ended

@@ -2,7 +2,10 @@ package dev.plinth.server.clients.activity;
 
 import com.google.protobuf.MessageLite;
 
-/** A request in a form whose size is known without decoding it. */
+/**
+ * A request that is kept in its encoded form, for observers and the log of slow calls. Its size is
+ * known without decoding it.
+ */
 public interface KeptRequest {
     /** The request. This may decode it. */
     MessageLite message();

@@ -12,8 +12,9 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 
 /**
- * The order of the steps that a range, put, deletion or transaction passes before it is read or
- * proposed. The first check that fails determines the error.
+ * Takes a range, put, deletion or transaction through the checks and waits that come before it is
+ * read or proposed, and then starts the read or the proposal. The first check that fails determines
+ * the error.
  *
  * <p>A step is either one of the {@link AdmissionChecks}, which throw to refuse the call, or one of
  * the {@link AdmissionWaits}, which return false and see to it that {@link #proceed} runs again.
@@ -28,7 +29,8 @@ final class Admission {
         SPACE,
         /** The request is valid. */
         VALIDATION,
-        // A transaction with very many operations goes on only on the pool, and if it is permitted.
+        // These three concern only a transaction with very many operations. Its user is identified,
+        // it moves to the read pool, and its permissions are checked, before any costly work.
         EARLY_USER,
         EARLY_POOL,
         EARLY_PERMISSIONS,
@@ -39,11 +41,11 @@ final class Admission {
         /** A linearizable read waits for all that was committed before it. */
         READ_BARRIER,
         /**
-         * It is the caller's turn. A call that waits for its client or for memory gives that up,
-         * and returns to this step afterwards.
+         * The scheduler has given the call its turn. A call that waits for its client or for memory
+         * gives the turn up, and returns to this step afterwards.
          */
         TURN,
-        /** Work on intervals leaves the event loop. */
+        /** Work on ranges of keys moves from the event loop to the read pool. */
         POOL,
         /** The client has taken most of its earlier responses. */
         UNREAD_RESPONSES,
@@ -62,7 +64,10 @@ final class Admission {
 
     private static final List<Step> STEPS = List.of(Step.values());
 
-    /** Nested transactions may contain far more operations than {@code --max-txn-ops}. */
+    /**
+     * A transaction with more operations than this takes the early steps. Nested transactions may
+     * contain far more operations than {@code --max-txn-ops}.
+     */
     static final int SHORT_TXN_OPERATIONS = 1024;
 
     private final LocalMember member;
@@ -125,6 +130,10 @@ final class Admission {
         }
     }
 
+    /**
+     * Runs one step. Returns false if the call waits or has been refused, and throws if a check
+     * fails.
+     */
     private boolean passOrWait(Step step, KvCall call) throws RefusedException {
         boolean goesOn = true;
         switch (step) {
@@ -148,8 +157,9 @@ final class Admission {
     }
 
     /**
-     * This member may be behind, and somebody may just have raised a limit or granted a permission.
-     * So a refusal counts only after everything that was committed before the request arrived.
+     * Runs a check that depends on the stored state. If it fails for the first time, the call waits
+     * until this member has applied everything that is committed, and repeats the check. This
+     * member may be behind, and somebody may just have raised a limit or granted a permission.
      */
     private boolean checkOrCatchUp(Step step, KvCall call) throws RefusedException {
         try {
@@ -196,7 +206,8 @@ final class Admission {
     }
 
     /**
-     * Goes back to a step. It runs on the pool, since the thread that ends a wait has other work.
+     * Takes a call back to an earlier step. It goes on in the read pool, since the thread that ends
+     * a wait has other work.
      */
     void retryFrom(Step step, KvCall call) {
         call.nextStep = STEPS.indexOf(step);

@@ -94,7 +94,10 @@ final class AdmissionChecks {
         }
     }
 
-    /** Permissions count when a write is applied. This only saves the work on a long one. */
+    /**
+     * Checks the permissions of a transaction with very many operations, to save the work on one
+     * that will be refused. The check that decides for a write comes when it is applied.
+     */
     void earlyPermissions(KvCall call) throws RefusedException {
         if (call.hasManyOperations) {
             rights.check((TxnRequest) call.message(), call.caller);
@@ -113,7 +116,10 @@ final class AdmissionChecks {
         }
     }
 
-    /** Only an early check, which keeps the log from filling. Applying the write decides. */
+    /**
+     * Refuses a write that would exceed the quota of a key prefix. This early check only keeps such
+     * writes from filling the log. The check that decides comes when the write is applied.
+     */
     void quotas(KvCall call) throws RefusedException {
         if (call.isRead() || store.quotas().isEmpty()) {
             return;

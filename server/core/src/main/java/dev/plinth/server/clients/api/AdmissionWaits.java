@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * acquires belongs to its {@link Permit}. Any thread.
  */
 final class AdmissionWaits {
-    /** Requests that wait for a rate limit may hold such a part of the budget. */
+    /** Requests that wait for a rate limit may together hold an eighth of the memory budget. */
     private static final int DELAYED_BUDGET_PARTS = 8;
 
     private final Admission admission;
@@ -45,7 +45,10 @@ final class AdmissionWaits {
     private final ResponseCharging charging;
     private final ResponseSizes sizes;
 
-    /** Counts the writes that may return a pair of unknown size. */
+    /**
+     * Limits how many fast-path writes that may return a pair run at a time without an estimate of
+     * its size.
+     */
     private final Semaphore unestimated;
 
     private final Runnable endUnestimated;
@@ -70,7 +73,10 @@ final class AdmissionWaits {
         this.endUnestimated = unestimated::release;
     }
 
-    /** Before the first step: during a flood, a long request takes its turn before its memory. */
+    /**
+     * Under contention, makes a long write wait for its turn before it arrives and takes memory.
+     * This comes before the first step.
+     */
     boolean earlyTurn(KvCall call, int bytes) {
         Flow flow = scheduler.isContended() ? scheduler.flowOf(call.call()) : null;
         if (flow == null) {
@@ -81,7 +87,8 @@ final class AdmissionWaits {
     }
 
     boolean rateLimits(KvCall call) {
-        // Now, because the turn may be taken within the raft loop.
+        // The flow is looked up here, because that may check a token, and the step TURN may run
+        // within the raft loop.
         call.flow = scheduler.flowOf(call.call());
         if (!scheduler.hasLimits()) {
             return true;
@@ -109,15 +116,19 @@ final class AdmissionWaits {
     }
 
     /**
-     * Goes on at once only if the barrier is passed at once. A later call comes from within a turn
+     * Continues a linearizable read after its read barrier. If the barrier is passed while the call
+     * is still asking for it, the read goes on at once. A later callback comes from within a turn
      * of the raft or apply loop, even on the same thread, and must not read for clients. A short
-     * read then goes to its connection's loop, which has to wake up for the response anyway.
+     * read then moves to its connection's event loop, which has to wake up for the response anyway.
      */
     private final class AfterBarrier implements BarrierCallback, Runnable {
         private final KvCall call;
         private final boolean isShort;
 
-        /** Not volatile: for other threads, the old value means the same as null. */
+        /**
+         * The thread that is asking for the barrier; null once it has done so. It is not volatile,
+         * because for other threads the old value means the same as null.
+         */
         private @Nullable Thread asker = Thread.currentThread();
 
         AfterBarrier(KvCall call, boolean isShort) {
@@ -158,6 +169,7 @@ final class AdmissionWaits {
         }
     }
 
+    /** Asks the scheduler for a turn, on the resource and with the cost that suit the call. */
     boolean turn(KvCall call) {
         Flow flow = call.flow;
         if (flow == null) {
@@ -184,6 +196,7 @@ final class AdmissionWaits {
         return call.isFastPath() || call.isOnPool || isShort(call) || pool(call);
     }
 
+    /** Moves the call to the read pool, where it goes on. Always returns false. */
     boolean pool(KvCall call) {
         admission.proceedOnPool(call);
         return false;
@@ -199,7 +212,10 @@ final class AdmissionWaits {
         };
     }
 
-    /** A call that is cancelled stops here for good. */
+    /**
+     * Makes a call that returns pairs wait while its client has too many unread responses. A
+     * cancelled call stops here for good.
+     */
     boolean unreadResponses(KvCall call) {
         if (!call.returnsPairs()) {
             return true;
@@ -214,6 +230,7 @@ final class AdmissionWaits {
         return () -> admission.retryFrom(Step.TURN, call);
     }
 
+    /** Reserves the estimated memory for the stored pairs that a write will return or copy. */
     boolean responseMemory(KvCall call) throws RefusedException {
         if (call.isRead() || !call.copiesPairs() || !memory.isBounded()) {
             return true;
@@ -238,7 +255,10 @@ final class AdmissionWaits {
         }
     }
 
-    /** Corrects that reservation while the write is applied, since the estimate may be outdated. */
+    /**
+     * Adjusts the reservation of {@link #responseMemory} to the real size while the write is
+     * applied, since the estimate may be outdated. Returns whether the response may be built.
+     */
     boolean mayReturn(KvCall call, long bytes) {
         return charging.mayReturn(call.permit(), call.keptBytes + bytes);
     }

@@ -27,9 +27,9 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 
 /**
- * Users, roles, and tokens for passwords. Passwords are hashed and checked here, on a few separate
- * threads. So every member stores the same hash, plain passwords never reach the log, and many
- * simultaneous logins do not take CPU time from other calls.
+ * Implements etcd's gRPC service {@code Auth}: users, roles and logins. Passwords are hashed and
+ * checked here, on a few separate threads. So every member stores the same hash, plain passwords
+ * never reach the log, and many simultaneous logins do not take CPU time from other calls.
  */
 final class AuthService {
     /** A response up to this size takes less than its call, and never waits for memory. */
@@ -72,9 +72,9 @@ final class AuthService {
     }
 
     /**
-     * Responds once the call has the memory for that. Only the result tells the size, because
-     * earlier entries may still add to it. If the call must wait, it drops the result, and asks
-     * again when it has the memory.
+     * Receives the result of a query about users or roles, and responds once the call has the
+     * memory for it. Only the result tells the size, because earlier entries may still add to it.
+     * If the call must wait, it drops the result, and repeats the query when it has the memory.
      */
     private final class Query implements Proposer.Outcome {
         private final int field;
@@ -162,7 +162,10 @@ final class AuthService {
                 });
     }
 
-    /** First catches up with the other members, because the password may just have changed. */
+    /**
+     * Logs a user in. It first catches up with the other members, because the password may just
+     * have changed.
+     */
     void authenticate(AuthenticateRequest request, UnaryCall call) {
         member.readBarrier(
                 CallBarrier.pinning(
@@ -216,7 +219,8 @@ final class AuthService {
     }
 
     /**
-     * Returns the token. If permissions have changed since the password was checked, starts over.
+     * Receives the result of a login's log entry, and responds with the token. If users or
+     * permissions have changed since the password was checked, it starts over.
      */
     private final class Authentication implements Proposer.Outcome {
         private final AuthenticateRequest request;

@@ -4,9 +4,10 @@ import dev.plinth.walio.io.Clock;
 import java.util.function.LongSupplier;
 
 /**
- * Slows down long work while clients write. At full speed, a snapshot and its receiver keep two
- * cores busy, and every put waits for one of them. A defragmentation keeps the disk busy. On a
- * quiet member, nothing is delayed. For the thread that does the work.
+ * Slows down a snapshot transfer or a defragmentation while clients write. At full speed, a
+ * snapshot and its receiver keep two cores busy, and every put waits for one of them. A
+ * defragmentation keeps the disk busy. On a quiet member, nothing is delayed. For the thread that
+ * does the work.
  */
 final class BackgroundThrottle {
     /** While clients write, the transfer pauses after this many bytes. */
@@ -14,7 +15,7 @@ final class BackgroundThrottle {
 
     static final long PAUSE_NANOS = 1_000_000;
 
-    /** A few times as long as a step of a defragmentation takes. */
+    /** The pause after a step of a defragmentation. It is a few times as long as such a step. */
     static final long STEP_PAUSE_NANOS = 3_000_000;
 
     /** For how long a write counts as a sign of more to come. */

@@ -13,9 +13,11 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The puts in a branch of a transaction, whose pairs its ranges may return although the store does
- * not have them yet. It ignores the order of the operations, and takes both branches of nested
- * transactions. The first range sorts the puts, and each one takes logarithmic time. One thread.
+ * Helps {@link ResponseSizes} to estimate a transaction's response. A range in a transaction may
+ * return pairs that the same branch has just put, and that the store does not have yet. This class
+ * finds an upper bound for their size. It ignores the order of the operations, and takes both
+ * branches of nested transactions. The first range sorts the puts, and each range then takes
+ * logarithmic time. Not thread-safe.
  */
 final class BranchPuts {
     /** The sizes of some pairs. */
@@ -38,7 +40,10 @@ final class BranchPuts {
         this.branch = branch;
     }
 
-    /** Null for the usual branch, which is too short to read what it writes. */
+    /**
+     * Creates the estimator for a branch. Returns null for the usual branch with a single
+     * operation, which cannot read what it writes.
+     */
     static @Nullable BranchPuts of(List<RequestOp> branch) {
         boolean isShort =
                 branch.isEmpty() || (branch.size() == 1 && !branch.get(0).hasRequestTxn());

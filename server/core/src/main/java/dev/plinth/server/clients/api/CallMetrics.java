@@ -46,13 +46,18 @@ public final class CallMetrics {
     private static final List<String> GO_NAMES =
             Stream.of(Status.Code.values()).map(CallMetrics::goName).toList();
 
-    /** These last until the client or another one does something. */
+    /**
+     * The methods whose calls do not end by themselves, but last until some client does something.
+     */
     private static final Set<String> OPEN_ENDED =
             Set.of("Watch", "LeaseKeepAlive", "Lock", "Campaign", "Observe");
 
     private final Metrics metrics;
     private final Clock clock;
+
+    /** The methods whose running calls a stop waits for. */
     private final List<LazyMethod> finite = new ArrayList<>();
+
     private volatile @Nullable CountDownLatch awaitedEnd;
 
     private final Map<String, Counter> unaryClients = new ConcurrentHashMap<>();
@@ -131,8 +136,9 @@ public final class CallMetrics {
     }
 
     /**
-     * The meter of a method. Readers see its metrics from now on, unless most clusters never call
-     * it. They are made only for the first call or reader, because all methods have a thousand.
+     * Returns the meter of a method. Its series are created only at the first call or the first
+     * scrape, because all methods together have a thousand. Most clusters never call Plinth's own
+     * services, so their series appear only after a call, except for those of {@link InsightCalls}.
      */
     public Meter of(MethodDescriptor<?, ?> method) {
         String service = String.valueOf(method.getServiceName());
@@ -157,7 +163,10 @@ public final class CallMetrics {
         }
     }
 
-    /** Returns a latch that opens when no such call is running. It is meant for a stop. */
+    /**
+     * Returns a latch that opens when no call is running that will end by itself. A member that
+     * stops waits for it.
+     */
     public CountDownLatch endOfFiniteCalls() {
         CountDownLatch latch = new CountDownLatch(1);
         awaitedEnd = latch;
@@ -189,6 +198,7 @@ public final class CallMetrics {
                 : clientRequests.with(kind, UNKNOWN);
     }
 
+    /** The meter of a method whose series may not exist yet. */
     private final class LazyMethod implements Meter {
         private final MethodDescriptor<?, ?> descriptor;
         private volatile @Nullable Method counted;
@@ -204,7 +214,10 @@ public final class CallMetrics {
                             < method.startedCalls.value();
         }
 
-        /** Threads that race make equal ones, because the counters belong to the metrics. */
+        /**
+         * Creates the series if necessary. A race does no harm, because both threads get the same
+         * counters from the registry.
+         */
         Method make() {
             Method method = counted;
             if (method == null) {
@@ -315,8 +328,8 @@ public final class CallMetrics {
     }
 
     /**
-     * If the connection is lost, the client has ended the call. etcd counts this as canceled, and
-     * its alerts treat {@code Unavailable} as a server problem.
+     * The code under which a call is counted. A lost connection counts as cancelled by the client,
+     * as in etcd, whose alerts treat {@code Unavailable} as a server problem.
      */
     private static Status.Code outcome(Status status) {
         return status.getCode() == Status.Code.UNAVAILABLE && !ErrorMapping.isResponse(status)

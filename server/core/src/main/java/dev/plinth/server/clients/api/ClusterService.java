@@ -30,8 +30,8 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Lists and changes the members of the cluster. Response headers of this service contain no
- * revision.
+ * Implements etcd's gRPC service {@code Cluster}, which lists and changes the members of the
+ * cluster. Response headers of this service contain no revision.
  */
 final class ClusterService {
     private final LocalMember member;

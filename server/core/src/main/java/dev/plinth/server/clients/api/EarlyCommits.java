@@ -6,8 +6,10 @@ import dev.plinth.server.replication.member.LocalMember;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Makes a call wait until this member has applied the entries that others may have acknowledged. A
- * follower can learn of a commit before the leader does, so even the leader may have to wait.
+ * Makes a call wait until this member has applied the entries that other members may already have
+ * acknowledged to clients. In Plinth, a follower can learn of a commit before the leader does. So
+ * even the leader may have to wait before it answers from its own state, as it does for leases and
+ * the status.
  */
 final class EarlyCommits {
     private static final long WAIT_NANOS = 500_000_000L;
@@ -15,9 +17,9 @@ final class EarlyCommits {
     private EarlyCommits() {}
 
     /**
-     * Whether a follower may have acknowledged a grant or a revocation that is not applied here.
-     * The caller must then call {@link #awaitAcknowledged}, because a grant can follow a
-     * revocation.
+     * Whether a follower may have acknowledged a grant or a revocation of this lease that is not
+     * applied here. The caller must then call {@link #awaitAcknowledged}. Waiting only for the
+     * revocation would not be enough, because a new grant can follow it.
      */
     static boolean isInDoubt(long lease, LocalMember member, Lessor lessor) {
         // In this order, because a revocation is forgotten once it is applied.
@@ -25,8 +27,10 @@ final class EarlyCommits {
     }
 
     /**
-     * Waits for what a lease's time to live depends on. Any entry can attach a key, and a new
-     * leader does not know which entries of earlier terms are revocations.
+     * Waits until this member can tell a lease's time to live, and then calls the barrier. It waits
+     * for all acknowledged entries if the lease is in doubt, if the keys are wanted, which any
+     * entry can attach, or if the lessor is not primary: a new leader does not know which entries
+     * of earlier terms are revocations.
      */
     static void awaitTimeToLive(
             long lease,
@@ -43,8 +47,9 @@ final class EarlyCommits {
 
     /**
      * Waits until everything is applied that any member may have acknowledged. If followers may be
-     * ahead, a read asks them how far. That takes a round trip, whereas the entries that they are
-     * allowed to commit may take long to reach them.
+     * ahead, this uses a read barrier, which asks them how far they are. That takes one round trip.
+     * Waiting for all entries that they are allowed to commit could take longer, because those
+     * entries may not have reached them yet.
      */
     static void awaitAcknowledged(LocalMember member, BarrierCallback barrier) {
         long visible = member.visibleIndex();
@@ -56,10 +61,11 @@ final class EarlyCommits {
     }
 
     /**
-     * For the status, hashes and snapshots. They promise nothing, but people ask the leader for
-     * them because etcd's is never behind. They must also work while nothing can be committed, so
-     * the wait is short and never fails. It ends at once, or later on the apply loop or the raft
-     * loop.
+     * Returns a future that completes when this member has applied what followers may have
+     * acknowledged, or after half a second. It is for the status, hashes and snapshots. These are
+     * not linearizable, but people ask the leader for them because etcd's leader is never behind.
+     * They must also work while nothing can be committed, so the future never fails. It completes
+     * at once, or later on the apply loop or the raft loop.
      */
     static CompletableFuture<Void> caughtUp(LocalMember member) {
         CompletableFuture<Void> done = new CompletableFuture<>();

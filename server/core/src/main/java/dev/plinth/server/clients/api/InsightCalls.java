@@ -10,9 +10,11 @@ import io.grpc.MethodDescriptor;
 import io.grpc.protobuf.ProtoUtils;
 
 /**
- * The methods of the service {@code plinth.Insight}. Each request and response is a JSON document
- * in a {@code google.protobuf.StringValue}. So the tools' {@code -w json}, the JSON gateway and the
- * console all have the same documents. A reader ignores fields that it does not know.
+ * Defines the methods of Plinth's own gRPC service {@code plinth.Insight}, which tools such as
+ * {@code plinth ctl du}, {@code top} and {@code doctor} call. Each request and response is a JSON
+ * document in a {@code google.protobuf.StringValue}. So the tools' {@code -w json}, the JSON
+ * gateway and the console all have the same documents. A reader ignores fields that it does not
+ * know.
  *
  * <p>Extensions serve these methods, and only to root.
  */
@@ -32,11 +34,11 @@ public final class InsightCalls {
     public static final MethodDescriptor<StringValue, StringValue> AUTOPILOT_STATUS =
             method("AutopilotStatus");
 
-    /** The same, after it has paused the autopilots of all members. */
+    /** Pauses the autopilots of all members, and returns an {@code AutopilotStatus}. */
     public static final MethodDescriptor<StringValue, StringValue> AUTOPILOT_PAUSE =
             method("AutopilotPause");
 
-    /** The same, after it has ended a pause. */
+    /** Ends such a pause, and returns an {@code AutopilotStatus}. */
     public static final MethodDescriptor<StringValue, StringValue> AUTOPILOT_RESUME =
             method("AutopilotResume");
 
@@ -44,7 +46,10 @@ public final class InsightCalls {
     public static final MethodDescriptor<StringValue, StringValue> BACKUP_STATUS =
             method("BackupStatus");
 
-    /** Takes a {@code BackupReport.Request}, and returns the same once the leader has begun. */
+    /**
+     * Takes a {@code BackupReport.Request}, and returns a {@code BackupReport} once the leader has
+     * begun the backup.
+     */
     public static final MethodDescriptor<StringValue, StringValue> BACKUP_NOW = method("BackupNow");
 
     private InsightCalls() {}
@@ -62,7 +67,10 @@ public final class InsightCalls {
         call.respond(EncodedResponse.withoutHeader(ResponseBody.of(encode(document))));
     }
 
-    /** Returns a {@code StringValue} as it is. */
+    /**
+     * Converts an object to JSON, and wraps that in a message. A {@code StringValue} is returned as
+     * it is.
+     */
     public static StringValue encode(Object document) {
         return document instanceof StringValue encoded
                 ? encoded

@@ -65,7 +65,10 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     private int offset;
     private int length;
 
-    /** What {@link FastPathWrite} has found. */
+    /**
+     * The summary from {@link FastPathWrite}, or {@code NEEDS_DECODING} if the request is not on
+     * the fast path.
+     */
     private long summary = FastPathWrite.NEEDS_DECODING;
 
     private @Nullable Message message;
@@ -82,10 +85,15 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     boolean hasBegunToRead;
     boolean isLongRead;
 
-    /** The part of the reservation that is for kept values, not for the response. */
+    /**
+     * The part of the response's reservation that is for the values of puts with {@code
+     * ignore_value}.
+     */
     long keptBytes;
 
-    /** Null until it is needed, and if calls are not scheduled. */
+    /**
+     * The caller's flow in the scheduler. Null until it is needed, and if calls are not scheduled.
+     */
     @Nullable Flow flow;
 
     KvCall(Call call, Shared shared, Admission admission, Kind kind) {
@@ -123,7 +131,8 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
             decode();
         }
         if (isRead) {
-            // A long transaction has arrived as if it were a write.
+            // A long transaction may have taken an early turn among the writes before it turned out
+            // to be a read.
             permit().giveUpTurn();
         }
         asks(isRead ? message() : this);
@@ -172,7 +181,10 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
         }
     }
 
-    /** What a write will cost. Nobody knows yet how many keys its ranges have. */
+    /**
+     * Estimates a write's cost for the scheduler. The number of keys in its ranges is not known
+     * yet, so ranges add a fixed amount.
+     */
     long writeCost() {
         long cost = Costs.ofWrite(length);
         if (isFastPath()) {
@@ -243,7 +255,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
         return summary != FastPathWrite.NEEDS_DECODING;
     }
 
-    /** See {@link FastPathWrite}. */
+    /** The summary of a fast-path write, which the methods of {@link FastPathWrite} read. */
     long summary() {
         return summary;
     }
@@ -266,12 +278,16 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
         return admission.waits().mayReturn(this, bytes);
     }
 
-    /** Completes the entry. */
+    /**
+     * Turns the request's array into the log entry, by appending the header with the request ID and
+     * the user.
+     */
     void finishEntry(long id) {
         requestId = id;
         entryLength = EntryWriter.length(offset + length, id, caller);
         array = EntryWriter.finish(array, offset + length, id, caller);
-        // Each young collection would have to copy its objects while the call waits for the log.
+        // Drops the decoded request. Each young garbage collection would have to copy it while the
+        // call waits for the log.
         message = null;
     }
 

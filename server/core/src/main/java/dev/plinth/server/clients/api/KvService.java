@@ -35,7 +35,8 @@ import java.util.function.Supplier;
 final class KvService {
 
     /**
-     * A transaction that only reads is built in memory if it takes at most this part of the budget.
+     * The response of a read-only transaction is built in memory if it takes at most a quarter of
+     * the budget. A larger one is sent in pieces.
      */
     private static final int WHOLE_TXN_BUDGET_PARTS = 4;
 
@@ -88,6 +89,8 @@ final class KvService {
     }
 
     /**
+     * Carries out a range or a read-only transaction, and responds.
+     *
      * @param retry starts another attempt, once the call has got the memory that it waited for
      */
     void read(KvCall call, Runnable retry) throws RefusedException {
@@ -122,6 +125,7 @@ final class KvService {
         }
     }
 
+    /** Sends the response of a read-only transaction in pieces; see {@link PacedTxn}. */
     private void readLongTxn(
             TxnRequest request, Caller caller, KvCall call, ReadView view, Runnable retry)
             throws RefusedException {
@@ -216,6 +220,7 @@ final class KvService {
             return call.isAwaited();
         }
 
+        /** Responds at once or, for a physical compaction, after the stage has completed. */
         private void after(CompletionStage<Void> stage, Runnable response) {
             if (physical) {
                 call.permit().pin();

@@ -9,7 +9,8 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Ends streams that require a leader when there has been none for a while.
+ * Ends the watch and keep-alive streams whose clients require a leader (etcd's {@code
+ * WithRequireLeader}), when there has been no leader for a while.
  *
  * <p>It checks once per election timeout. If a leader is overdue at three checks in a row, it ends
  * all these streams.
@@ -27,19 +28,27 @@ public final class LeaderMonitor {
         this.member = member;
     }
 
-    /** The delay is fixed, so that looks missed during a pause are not made up for at once. */
+    /**
+     * Starts the checks. The delay between them is fixed, so that checks missed during a pause of
+     * the process do not all run at once.
+     */
     public Future<?> start(ScheduledExecutorService timer, long electionTimeoutNanos) {
         looksWithoutLeader = 0;
         return timer.scheduleWithFixedDelay(
                 this::look, electionTimeoutNanos, electionTimeoutNanos, TimeUnit.NANOSECONDS);
     }
 
-    /** Adds a stream. The returned action removes it. */
+    /**
+     * Adds a stream, and returns an action that removes it.
+     *
+     * @param noLeader ends the stream
+     */
     public Runnable join(Runnable noLeader) {
         streams.add(noLeader);
         return () -> streams.remove(noLeader);
     }
 
+    /** Runs one check. */
     void look() {
         if (member.expectsLeader()) {
             looksWithoutLeader = 0;

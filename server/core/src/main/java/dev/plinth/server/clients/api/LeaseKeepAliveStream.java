@@ -38,7 +38,8 @@ import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A stream of lease renewals. It responds to each request in order, one at a time.
+ * Serves the gRPC call {@code LeaseKeepAlive}, a stream of lease renewals. It responds to each
+ * request in order, one at a time.
  *
  * <p>The response contains the revision before the renewal. We read the next request once the
  * previous one is answered and the client has received its responses, so flow control slows down a
@@ -112,7 +113,9 @@ final class LeaseKeepAliveStream implements Call.Handler {
 
     private final class Stream extends RequestReader {
 
+        /** Removes this stream from the {@link LeaderMonitor}. */
         private Runnable leave = () -> {};
+
         private boolean busy;
 
         /** The request that is being answered, if it is observed, and when it arrived. */

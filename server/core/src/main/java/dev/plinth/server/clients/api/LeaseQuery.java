@@ -12,9 +12,10 @@ import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call that asks about leases. Each of its long steps runs on the read pool, in a turn of its
- * own. So it holds no turn while it waits for the log, the leader, memory or its client. One step
- * at a time.
+ * Schedules the steps of one {@code LeaseTimeToLive} or {@code LeaseLeases} call, for {@link
+ * LeaseService}. Each long step runs on the read pool, in a scheduler turn of its own. So the call
+ * holds no turn while it waits for the log, the leader, memory or its client. Only one step runs at
+ * a time.
  */
 final class LeaseQuery {
     interface Step {
@@ -29,7 +30,10 @@ final class LeaseQuery {
     private volatile @Nullable CompletionStage<?> forwarded;
     private volatile boolean hasEnded;
 
-    /** Not for the raft or apply loop; see {@link CallScheduler#flowOf}. */
+    /**
+     * Creates the query for a call. Do not call this on the raft or apply loop, because {@link
+     * CallScheduler#flowOf} may check a token.
+     */
     static LeaseQuery of(UnaryCall call, CallScheduler scheduler, Executor reads) {
         LeaseQuery query = new LeaseQuery(call, scheduler, reads);
         call.permit().whenClosed(query::ended);
@@ -63,7 +67,10 @@ final class LeaseQuery {
         return unary.permit().passUnreadOrWait(retry) && unary.permit().reserveOrWait(bytes, retry);
     }
 
-    /** Cancels a request to the leader when the call ends, so that no queue keeps the call. */
+    /**
+     * Registers a request that was forwarded to the leader. It is cancelled when the call ends, so
+     * that no queue keeps the call in memory.
+     */
     void awaits(CompletionStage<?> request) {
         forwarded = request;
         if (hasEnded) {
@@ -83,7 +90,10 @@ final class LeaseQuery {
         }
     }
 
-    /** A step has a permit of its own, because the next one may begin before its turn has ended. */
+    /**
+     * One step and its turn. It has a permit of its own, because the next step may begin before
+     * this turn has ended.
+     */
     private final class Turn implements Permit.Holder {
         private final Permit permit;
         private final Step step;

@@ -39,14 +39,21 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Leases: grant, revoke, time to live, list. {@link LeaseKeepAliveStream} handles renewals. */
+/**
+ * Implements etcd's gRPC service {@code Lease}: grant, revoke, time to live, and the list of
+ * leases. {@link LeaseKeepAliveStream} handles renewals. Only the leader knows a lease's remaining
+ * time, so a follower forwards that question.
+ */
 final class LeaseService {
     /** What a key takes while a response is built: a wrapper, and its places in some lists. */
     private static final int LISTED_KEY_BYTES = 64;
 
     private static final int LISTED_LEASE_BYTES = 96;
 
-    /** A follower has the leader's response, the decoded keys, and its own response. */
+    /**
+     * How many copies of a lease's keys a follower holds: the leader's response, the decoded keys,
+     * and its own response.
+     */
     private static final int FORWARDED_COPIES = 3;
 
     /** What it costs to sort and encode a key or a lease; see {@link Costs}. */
@@ -177,7 +184,10 @@ final class LeaseService {
         }
     }
 
-    /** The lease may have more keys than were expected. */
+    /**
+     * Responds once the call has the memory for the keys that were found, which may be more than
+     * were expected.
+     */
     private void respondWithKeys(
             long id,
             @Nullable LeaseTimeToLive found,

@@ -17,11 +17,15 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 
-/** This member's own leases, for use while it is the leader. */
+/**
+ * Renews leases and tells their time to live from this member's own lessor. It serves this member's
+ * clients and the requests that followers forward, and works only while this member is the leader.
+ */
 public final class LocalLeases implements LeaseCalls {
     /**
-     * Enough for four followers. Their own limits do not bound the queue, because a list stays in
-     * it when their attempt times out. They try again after a refusal.
+     * The most requests for a lease's keys that may wait or run on the read pool. This is enough
+     * for four followers. Their own limits do not bound the queue, because a request stays in it
+     * when their attempt times out. They try again after a refusal.
      */
     private static final int PENDING_LISTS_MAX = 16;
 

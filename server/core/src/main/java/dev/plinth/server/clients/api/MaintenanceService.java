@@ -49,8 +49,9 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /**
- * Operations on a single member: status, alarms, hashes, defragmentation. None of them runs on an
- * event loop, so they may block.
+ * Implements the unary methods of etcd's gRPC service {@code Maintenance}: status, alarms, hashes,
+ * defragmentation, moving the leader, and downgrades. None of them runs on an event loop, so they
+ * may block.
  */
 final class MaintenanceService {
     private static final String TRANSFER_TOOK_TOO_LONG =

@@ -16,7 +16,8 @@ import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 
 /**
- * Rejects transactions with invalid ranges before they reach the log.
+ * Protects a cluster that may have members of etcd before 3.7. It rejects a writing transaction
+ * whose ranges would fail, before the transaction reaches the log.
  *
  * <p>If a transaction came through another member, etcd before 3.7 skips its ranges, including the
  * checks of their permissions and revisions. So it would execute the writes of a transaction that

@@ -50,7 +50,10 @@ public final class PacedRange implements ResponsePacer.Body {
     /** Longer responses are never built in memory, if they can be read in parts. */
     private static final int WHOLE_BYTES_MAX = 3 << 20;
 
-    /** What a stream may have left to send when it takes the next part, and that part's keys. */
+    /**
+     * The memory needed in addition to a part: what the stream may still have to send when it takes
+     * the next part, and that part's keys.
+     */
     private static final int BESIDE_PIECE_BYTES = 64 << 10;
 
     private static final long AT_ONCE_BYTES_MAX = 16 << 20;
@@ -85,7 +88,12 @@ public final class PacedRange implements ResponsePacer.Body {
     private final int size;
     private final int pairs;
     private final ResponsePacer pace;
+
+    /**
+     * The <i>list turns</i>, which limit how many long responses prepare a part at the same time.
+     */
     private final Semaphore turns;
+
     private final MemoryBudget memory;
 
     /**
@@ -109,8 +117,9 @@ public final class PacedRange implements ResponsePacer.Body {
     }
 
     /**
-     * Whether a response is worth a second pass. A long one is built in memory all the same while
-     * all responses together hold little, which is faster.
+     * Whether a response should be sent in parts, which costs a second pass over the range. A
+     * response of 1 to 3 MiB is built in memory instead while all responses together hold little
+     * memory, because that is faster.
      *
      * @param ofGateway whether it is for the gateway
      */
@@ -150,7 +159,8 @@ public final class PacedRange implements ResponsePacer.Body {
     }
 
     /**
-     * The call may have ended already, and its charge with it. So this charges the memory again.
+     * Writes the body for the JSON gateway. The call may have ended already, and its memory charge
+     * with it, so this charges the memory again.
      */
     @Override
     public void writeTo(CodedOutputStream out, ResponsePacer receiver) throws IOException {
@@ -230,7 +240,13 @@ public final class PacedRange implements ResponsePacer.Body {
         found.tail().writeTo(out);
     }
 
-    /** Takes one of the turns for lists after a turn in the scheduler, and returns the latter. */
+    /**
+     * Blocks until one of the list turns is free, for a caller that has its turn in the scheduler
+     * already. If the wait is interrupted, this ends the scheduler's turn.
+     *
+     * @param endTurn ends the scheduler's turn
+     * @return {@code endTurn}
+     */
     static Runnable withListTurn(Runnable endTurn, Semaphore turns) throws InterruptedException {
         try {
             turns.acquire();
@@ -241,7 +257,10 @@ public final class PacedRange implements ResponsePacer.Body {
         }
     }
 
-    /** Waits for the receiver first, so that a slow one does not block a turn. */
+    /**
+     * Waits until the receiver has room, and only then for the scheduler's turn and a list turn, so
+     * that a slow receiver blocks neither. Returns the action that ends the scheduler's turn.
+     */
     private Runnable awaitTurn(ResponsePacer receiver, int bytes) throws IOException {
         try {
             if (!receiver.awaitRoom()) {

@@ -16,7 +16,10 @@ import dev.plinth.server.state.result.ResponseBody;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Proposes requests and returns their results to the callers. */
+/**
+ * Proposes the requests of clients to the raft log, and passes each result to its caller. It also
+ * checks the size of each entry, and charges the entry to the memory budget until it is applied.
+ */
 final class Proposer {
     /** Receives a result. */
     interface Outcome {
@@ -29,7 +32,10 @@ final class Proposer {
             return true;
         }
 
-        /** The call that this keeps on the heap, if any. */
+        /**
+         * The client's call that this outcome keeps in memory, so that it can be charged; null if
+         * there is none.
+         */
         default @Nullable UnaryCall call() {
             return null;
         }
@@ -38,7 +44,10 @@ final class Proposer {
     /** Memory that a proposal needs in addition to its entry. */
     private static final int PROPOSAL_BYTES = 512;
 
-    /** Enough for the deletes and compactions that make room on a disk. */
+    /**
+     * Entries up to this size are accepted even if the disk is nearly full. That is enough for the
+     * deletions and compactions that make room.
+     */
     private static final int SMALL_ENTRY_BYTES = 64 << 10;
 
     private final LocalMember member;
@@ -97,7 +106,8 @@ final class Proposer {
     /**
      * Proposes a change of users, roles or alarms, and responds to the call with the result.
      *
-     * @param policy must have room for it
+     * @param policy reserves the memory that the change adds, and refuses the change if there is
+     *     none
      */
     void writeSetting(
             int field, MessageLite request, Caller caller, UnaryCall call, ClientPolicy policy)
@@ -111,7 +121,13 @@ final class Proposer {
         }
     }
 
-    /** Charges an entry. Call {@link #release} when its proposal is applied or has failed. */
+    /**
+     * Charges an entry to the memory budget. Call {@link #release} when its proposal is applied or
+     * has failed.
+     *
+     * @throws RefusedException if the entry is too large, or the disk or the budget has no room for
+     *     it
+     */
     void charge(byte[] entry, int length) throws RefusedException {
         if (length > requestBytesMax) {
             throw RefusedException.of(EtcdError.REQUEST_TOO_LARGE);
@@ -124,6 +140,8 @@ final class Proposer {
     }
 
     /**
+     * Gives back what {@link #charge} has charged for an entry.
+     *
      * @param failure why there is no result from the log; null if there is one
      */
     void release(byte[] entry, @Nullable RefusedException failure) {
@@ -160,7 +178,10 @@ final class Proposer {
         }
     }
 
-    /** The proposal ends the reservation, because it may outlast a call that is cancelled. */
+    /**
+     * Releases the policy's reservation when the proposal ends, and then passes the result on. The
+     * call's end cannot do that, because the proposal may outlast a cancelled call.
+     */
     private record Reserved(Outcome outcome, Runnable done) implements Outcome {
         @Override
         public @Nullable UnaryCall call() {

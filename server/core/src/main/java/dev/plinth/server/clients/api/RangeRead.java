@@ -75,7 +75,11 @@ final class RangeRead {
         }
     }
 
-    /** Like the methods below, returns false if the range must be read again. */
+    /**
+     * Responds, refuses, or begins to wait for memory, and then returns true. Returns false if the
+     * range must be read again at once. {@code readInPieces}, {@code readMeasured}, {@code respond}
+     * and {@code pace} return the same.
+     */
     private boolean read() throws RefusedException {
         long current;
         HeldRevision held;
@@ -110,7 +114,10 @@ final class RangeRead {
         return store.hold(request.getRevision() > 0 ? request.getRevision() : current);
     }
 
-    /** Writes that go on meanwhile can reuse the index's memory, since no view is open for long. */
+    /**
+     * Measures a long range piece by piece, and then responds. Each piece has a view of its own, so
+     * writes that go on meanwhile can reuse the index's memory.
+     */
     private boolean readInPieces(HeldRevision held, long current) throws RefusedException {
         RangeQuery fixed =
                 RangeQueries.with(
@@ -150,6 +157,7 @@ final class RangeRead {
         }
     }
 
+    /** Reads a range as a whole, after reserving the memory that its measured size needs. */
     private boolean readMeasured(RangeSize size) throws RefusedException {
         long keys = Math.min(size.pairs(), query.heldKeysMax());
         long copiedBytes = size.copiedBytes(keys);
@@ -192,6 +200,8 @@ final class RangeRead {
     }
 
     /**
+     * Sends a result that was found already in parts, as a {@link PacedRange}.
+     *
      * @param keyBytes the memory for the keys of a sorted result; 0 if it is in key order
      */
     private boolean pace(RangeResult result, long foundBytes, long keyBytes) {

@@ -44,8 +44,8 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends a range in parts, all at the revision of the first one, as fast as the receiver accepts
- * them.
+ * Serves the gRPC call {@code RangeStream}. It sends a range in parts, all at the revision of the
+ * first one, as fast as the receiver accepts them.
  *
  * <p>Each part opens a new view, so a slow receiver does not pin any memory. Compactions keep the
  * revision until the last part, within the limits of {@link HeldRevision}; etcd ends the stream
@@ -62,14 +62,17 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     private static final long FIRST_CHUNK_KEYS = 10;
     private static final long SORTED_KEYS_MAX = 10_000;
 
-    /** Parts have their full size while all responses take at most such a part of the budget. */
+    /**
+     * Parts have their full size while all responses together take at most a quarter of the budget.
+     */
     private static final int LONG_PARTS_BUDGET_PARTS = 4;
 
     private static final int SHORT_TARGET_BYTES = 128 << 10;
 
     /**
-     * A client that takes a part sooner keeps its memory for the next one, so that a list does not
-     * queue once for each part. A slower one lets the calls that wait go first.
+     * If the client takes a part within this time, the stream keeps its memory for the next part,
+     * so that it does not queue once for each part. After a slower client, the stream gives the
+     * memory back, and waiting calls go first.
      */
     private static final long SLOW_PART_NANOS = 1_000_000_000L;
 
@@ -138,7 +141,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         final StreamSender sender;
         private final StreamMemory held;
 
-        /** The memory that the next part has asked for in vain; 0 if there is none. */
+        /** The memory that the next part needs but did not get; 0 if it lacks none. */
         private long lackingBytes;
 
         Output(StreamSender sender, StreamMemory held) {
@@ -162,7 +165,10 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
             return !lacksMemory() || held.reserve(lackingBytes);
         }
 
-        /** Returns whether the stream has memory with which it can go on if its part is shorter. */
+        /**
+         * Cancels the wait for more memory if the stream holds some. Returns whether it has done
+         * so, and the caller should try a shorter part.
+         */
         boolean settlesForLess() {
             if (held.holdsAny()) {
                 lackingBytes = 0;
@@ -231,7 +237,11 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         void run() throws RefusedException;
     }
 
-    /** Takes no list turn: the pool limits this work, and its queue would hold up all lists. */
+    /**
+     * Waits for the scheduler's turn, and runs the work on the read pool. It takes no list turn:
+     * the pool limits this work, and a list turn that is held in the pool's queue would delay all
+     * other lists.
+     */
     private void inTurnOnPool(StreamSender sender, Work work)
             throws RefusedException, InterruptedException {
         Runnable endTurn = scheduler.awaitPiece(sender.call(), targetBytes);
@@ -242,6 +252,10 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         }
     }
 
+    /**
+     * Waits for the scheduler's turn and for one of the turns that limit concurrent lists, and runs
+     * the work on this thread.
+     */
     private void inListTurn(StreamSender sender, Work work)
             throws RefusedException, InterruptedException {
         Runnable endTurn =
@@ -255,8 +269,9 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     }
 
     /**
-     * Waits for work that may count keys. At an old revision, that visits all of them, and nothing
-     * preempts the virtual threads, which all stores share.
+     * Runs work that may count keys on the read pool, and waits for it. At an old revision,
+     * counting visits all keys. That must not happen on a virtual thread, because nothing preempts
+     * those and all stores share their carriers.
      */
     private void onPool(Work work) throws RefusedException, InterruptedException {
         FutureTask<Boolean> task =
@@ -379,7 +394,10 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
             this.left = request.getLimit() > 0 ? request.getLimit() : Long.MAX_VALUE;
         }
 
-        /** The part that reaches the limit counts the keys after it. */
+        /**
+         * Whether the next part may reach the request's limit. That part also has to count all keys
+         * after it.
+         */
         boolean mayReachLimit() {
             return keys >= left;
         }
@@ -454,8 +472,8 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     }
 
     /**
-     * Parts are as long as etcd's only while responses hold little memory, so that many paused
-     * clients fit into the rest.
+     * The size to aim at for the next part. Parts are as long as etcd's only while responses hold
+     * little memory, so that many paused clients fit into the rest.
      */
     private int targetFor() {
         long wanted = memory.chargedBytes(Use.READS) + 2L * targetBytes;

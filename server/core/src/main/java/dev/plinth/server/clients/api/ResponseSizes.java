@@ -31,7 +31,10 @@ final class ResponseSizes {
 
     private static final int SORTED_BYTES = 36;
 
-    /** A pair without its value is a copy. These are its objects, without its bytes. */
+    /**
+     * The objects of a pair that is copied without its value, as for {@code keys_only}. Its bytes
+     * are counted separately.
+     */
     private static final int COPY_BYTES = 48;
 
     private static final int USUAL_COPIED_BYTES = 64;
@@ -47,7 +50,10 @@ final class ResponseSizes {
 
     private static final int SAMPLED_KEYS = 64;
 
-    /** A range is assumed to find this many keys if it may. Counting would cost more. */
+    /**
+     * If a range can hold at most this many keys, the estimate assumes that it does, because
+     * counting them would cost more.
+     */
     private static final int UNCOUNTED_KEYS_MAX = 600;
 
     private final Predicate<byte[]> isWatched;
@@ -60,7 +66,8 @@ final class ResponseSizes {
 
     /**
      * @param budgetBytes a write that needs more is refused, so it is not measured to its end
-     * @param prepaidBytes so much of each kept value is left out, because the caller charges it
+     * @param prepaidBytes how much of each value that a put with {@code ignore_value} keeps is left
+     *     out of the estimate, because the caller charges it
      */
     ResponseSizes(Predicate<byte[]> isWatched, long budgetBytes, int prepaidBytes) {
         this.prepaidBytes = prepaidBytes;
@@ -117,7 +124,9 @@ final class ResponseSizes {
         return bytes;
     }
 
-    /** The same for the pairs that any other transaction returns or copies. */
+    /**
+     * Memory for the pairs that a writing transaction returns or copies, whichever branch it takes.
+     */
     long responseBytes(TxnRequest request, ReadView view, CancellationCheck checkpoint) {
         List<RequestOp> success = request.getSuccessList();
         List<RequestOp> failure = request.getFailureList();
@@ -138,7 +147,8 @@ final class ResponseSizes {
                     switch (op.getRequestCase()) {
                         case REQUEST_RANGE -> responseBytes(op.getRequestRange(), puts, view);
                         case REQUEST_PUT -> responseBytes(op.getRequestPut(), view);
-                        // It can return an own put too, but only once, so no more than was sent.
+                        // A deletion can also return a pair that this transaction has put. It does
+                        // so only once, which takes no more than the request did.
                         case REQUEST_DELETE_RANGE ->
                                 responseBytes(op.getRequestDeleteRange(), view);
                         case REQUEST_TXN ->
@@ -191,7 +201,10 @@ final class ResponseSizes {
         return bytes;
     }
 
-    /** Takes one of the first keys as typical in whether it is watched. */
+    /**
+     * Memory for deleting a range of keys, including their watch events. One of the first keys
+     * decides whether all count as watched.
+     */
     private long deletion(DeleteRangeRequest request, ReadView view) {
         RangeRequest keys =
                 RangeRequest.newBuilder()

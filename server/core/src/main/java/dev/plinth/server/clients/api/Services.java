@@ -39,7 +39,10 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
-/** All services of the client port, for one member. Created once. */
+/**
+ * Creates the gRPC services of one store, and binds each of their methods to a handler and to the
+ * threads that run it.
+ */
 public final class Services {
     private final ServiceContext context;
     private final UnaryCall.Shared shared;
@@ -135,7 +138,8 @@ public final class Services {
     }
 
     /**
-     * Starts the periodic looks at the member, which must run while clients are connected.
+     * Starts the periodic checks of the member's health and its leader, which must run while
+     * clients are connected.
      *
      * @return stops them
      */
@@ -180,7 +184,10 @@ public final class Services {
         return all;
     }
 
-    /** Keys, watches and renewals stay on the event loop, until they pass their work on. */
+    /**
+     * Binds the methods for keys, watches and leases. Ranges, writes, watches and renewals start on
+     * the event loop, and pass long work on themselves.
+     */
     private void bindKeys() {
         keys(KVGrpc.getRangeMethod(), KvCall.Kind.RANGE);
         keys(KVGrpc.getPutMethod(), KvCall.Kind.PUT);
@@ -272,12 +279,18 @@ public final class Services {
                 administration(InternalRaftRequest.AUTH_ROLE_REVOKE_PERMISSION_FIELD_NUMBER));
     }
 
-    /** Adds a method whose request goes through the log unchanged. */
+    /**
+     * Returns the handler for a method of {@code Auth} whose request goes through the log
+     * unchanged.
+     */
     private <T extends Message> UnaryHandler.Method<T> administration(int field) {
         return (request, call) -> auth.administer(field, request, call);
     }
 
-    /** The same for a method that changes nothing, and whose response may be large. */
+    /**
+     * Returns a handler like {@link #administration}, for a method that changes nothing and whose
+     * response may be large.
+     */
     private <T extends Message> UnaryHandler.Method<T> query(int field) {
         return (request, call) -> auth.query(field, request, call);
     }

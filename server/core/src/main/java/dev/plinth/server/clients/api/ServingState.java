@@ -21,9 +21,10 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The status in gRPC's health service. If the feature gate StopGRPCServiceOnDefrag is on, it
+ * Implements gRPC's standard health service. If the feature gate StopGRPCServiceOnDefrag is on, it
  * reports "not serving" during a defragmentation, so that clients switch to another member. It also
- * does while a damaged page stops this member's writes, unless there is no other one. Thread-safe.
+ * reports that while a damaged page stops this member's writes, unless the cluster has no other
+ * member. Thread-safe.
  */
 final class ServingState {
     /** The calls that watch the status. */
@@ -33,7 +34,10 @@ final class ServingState {
     private ServingStatus status = ServingStatus.SERVING;
 
     private final boolean stopsOnDefrag;
+
+    /** The number of running defragmentations. */
     private int running;
+
     private boolean isDamaged;
 
     ServingState(boolean stopsOnDefrag) {
@@ -108,12 +112,15 @@ final class ServingState {
         tell();
     }
 
-    /** Call this from time to time. */
+    /**
+     * Checks whether the member is damaged, and updates the status. Call this from time to time.
+     */
     synchronized void look(LocalMember member) {
         isDamaged = member.damage() != null && member.members().size() > 1;
         tell();
     }
 
+    /** Works out the status, and sends it to the watching calls if it has changed. */
     private void tell() {
         boolean isStopped = isDamaged || (stopsOnDefrag && running > 0);
         ServingStatus now = isStopped ? ServingStatus.NOT_SERVING : ServingStatus.SERVING;

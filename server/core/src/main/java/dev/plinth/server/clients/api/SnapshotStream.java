@@ -41,7 +41,8 @@ import java.util.zip.Checksum;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends the database's state at one moment.
+ * Serves the gRPC call {@code Snapshot}: it sends the database file as it was at one moment, in
+ * these messages.
  *
  * <pre>
  *  blob of 32 KiB, remaining = rest | … | last blob, remaining 0 | SHA-256 of all, remaining 0
@@ -54,7 +55,10 @@ import org.jspecify.annotations.Nullable;
 public final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest> {
     private static final int BLOB_BYTES = 32 << 10;
 
-    /** The 1 MiB into which the file is read, a burst that waits for the receiver, and buffers. */
+    /**
+     * The memory of one stream: the 1 MiB into which the file is read, a burst that waits for the
+     * receiver, and buffers.
+     */
     private static final int STREAM_BYTES =
             (1 << 20) + BackgroundThrottle.BURST_BYTES + 4 * BLOB_BYTES;
 
@@ -182,7 +186,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
         private int filled;
         private long remaining;
 
-        /** Null between the turns. */
+        /** Ends the current turn in the scheduler; null while the stream has none. */
         private @Nullable Runnable endTurn;
 
         private int turnBytes;

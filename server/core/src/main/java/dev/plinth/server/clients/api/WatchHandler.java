@@ -61,6 +61,7 @@ final class WatchHandler implements Call.Handler {
     /** Memory that a watcher needs here and in the hub, without its keys and its user. */
     private static final int WATCHER_BYTES = 512;
 
+    /** The scheduler's cost of creating a watcher that begins in the past. */
     private static final long HISTORY_COST = 8 * Costs.CALL;
 
     private final Gauge streams;
@@ -240,8 +241,9 @@ final class WatchHandler implements Call.Handler {
         }
 
         /**
-         * A commit for many watchers holds the hub's lock for long. A socket's thread must not wait
-         * for that if it serves other stores too.
+         * Runs a step that takes the watch hub's lock. While there are keyspaces, the step runs on
+         * the delivery pool: a commit for many watchers holds that lock for long, and an event loop
+         * that serves other stores too must not wait for it.
          */
         private void withHub(Runnable step) {
             if (!context.memory().quotas().of(Kind.SHARED).isShared()) {
@@ -276,6 +278,10 @@ final class WatchHandler implements Call.Handler {
             sendAndReadOn();
         }
 
+        /**
+         * Finishes a request: releases its memory, sends the queued responses, and asks for the
+         * next request.
+         */
         private void sendAndReadOn() {
             permit.releaseUncovered();
             outbox.wake();
@@ -453,6 +459,10 @@ final class WatchHandler implements Call.Handler {
                             .scheduleAtFixedRate(this::tick, period, period, TimeUnit.NANOSECONDS);
         }
 
+        /**
+         * Asks for a progress notification for each watcher that wants them and had no event since
+         * the last tick.
+         */
         private void tick() {
             watchers.forEach((watchId, watcher) -> {
                 if (watcher.wantsProgress && watcher.quiet && !watcher.delivery.hasEnded) {
@@ -464,8 +474,9 @@ final class WatchHandler implements Call.Handler {
         }
 
         /**
-         * A client resumes a watch after the last revision that it has heard of. For keys that
-         * rarely change, that may be compacted, and the client would have to list them again.
+         * Sends progress notifications before the connection ends. A client resumes a watch after
+         * the last revision that it has heard of. For keys that rarely change, that revision may be
+         * compacted, and the client would have to list them again.
          */
         @Override
         public void draining() {

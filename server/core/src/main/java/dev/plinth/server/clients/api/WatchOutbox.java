@@ -30,7 +30,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The unsent messages of one watch stream.
+ * Queues the unsent messages of one watch stream, and sends them as fast as its client reads. The
+ * events come from the store's watch hub.
  *
  * <p>There are two kinds of messages. Responses to requests are always accepted. Events are
  * rejected once there are too many of them or they are too large, and the hub then remembers the
@@ -60,10 +61,16 @@ final class WatchOutbox {
     /** How many bytes one task may send on the event loop. */
     static final int LOOP_BYTES_MAX = 64 << 10;
 
-    /** The same for a turn on the pool, unless its first message is longer. */
+    /**
+     * How many bytes one task may send in a turn on the delivery pool, unless its first message is
+     * longer.
+     */
     private static final int TURN_BYTES_MAX = 256 << 10;
 
-    /** What looking up a previous pair counts against that. Its size is not known before. */
+    /**
+     * How many bytes a previous pair ({@code prev_kv}) counts toward those two limits. Its real
+     * size is not known before it is looked up.
+     */
     private static final int PREVIOUS_PAIR_BYTES = 8 << 10;
 
     /** Which form of events one watcher wants. */
@@ -85,6 +92,8 @@ final class WatchOutbox {
     private record Response(EncodedResponse encoded, WatchSendTimes.Kind kind) implements Message {}
 
     /**
+     * The events for one watcher that wait in the queue.
+     *
      * @param bytes what is charged for them in the queue
      */
     record Events(
@@ -112,6 +121,8 @@ final class WatchOutbox {
     private final MemoryBudget memory;
     private final WatchSendTimes times;
     private final ArrayDeque<Message> messages = new ArrayDeque<>();
+
+    /** Counts the requests to send. It is 0 exactly while no task is sending or about to. */
     private final AtomicInteger wakeUps = new AtomicInteger();
 
     // Guarded by the messages.
@@ -126,11 +137,12 @@ final class WatchOutbox {
     /** Whether the call was closed with {@link #end}. Only for the task that sends. */
     private boolean isClosed;
 
-    /** How much more that task may send on its present thread. */
+    /** How many more bytes the sending task may send before it needs a new turn on the pool. */
     private long allowedBytes;
 
     /**
-     * @param flow who pays for the work on the pool; null if nobody does
+     * @param flow the scheduler's flow that is charged for the work on the pool; null if calls are
+     *     not scheduled
      * @param room called when events are accepted again after a rejection
      * @param abort called after an unexpected error; must call {@link #end} with this status
      */
@@ -279,7 +291,10 @@ final class WatchOutbox {
         }
     }
 
-    /** The same for a notification that no request has asked for. */
+    /**
+     * Whether there is room for a periodic progress notification, which no request has asked for.
+     * It needs room among the responses too.
+     */
     boolean hasRoomUnasked() {
         synchronized (messages) {
             return hasRoom() && hasRoomForResponse();
@@ -331,7 +346,10 @@ final class WatchOutbox {
         }
     }
 
-    /** The same, if there is probably much to send on this stream or on many others. */
+    /**
+     * Like {@link #wake}, but sends on the delivery pool. Use it if there is probably much to send
+     * on this stream or on many others.
+     */
     void wakeForBulk() {
         if (wakeUps.getAndIncrement() == 0) {
             moveToPool();

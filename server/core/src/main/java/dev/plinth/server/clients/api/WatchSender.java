@@ -24,22 +24,31 @@ import org.jspecify.annotations.Nullable;
 /**
  * Turns the events of a {@link WatchOutbox} into responses, and sends them.
  *
- * <p>Previous pairs can be far larger than their events. If so, they are measured first and sent in
- * parts. Each part waits until its connection has few unread parts. Then it gets its memory before
- * it is copied, and keeps it until the client has read it. A watcher whose part cannot get that
- * ends as compacted: clients know how to recover from this, while Go's client hides the reason of
- * any other cancellation.
+ * <p>The previous key-value pairs that a watcher asks for with {@code prev_kv} can be far larger
+ * than their events. If so, they are measured first and sent in parts. Each part waits until its
+ * connection has few unread parts. Then it gets its memory before it is copied, and keeps it until
+ * the client has read it. A watcher whose part cannot get that ends as compacted: clients know how
+ * to recover from this, while Go's client hides the reason of any other cancellation.
  *
  * <p>Only for the task that sends, unless a method says otherwise. Nothing here blocks.
  */
 final class WatchSender {
-    /** How much previous pairs may add to the shortest events without being measured. */
+    /**
+     * Previous pairs may always add this much to a message without being measured and sent in
+     * parts. Longer events allow more.
+     */
     private static final int UNMEASURED_BYTES = 64 << 10;
 
-    /** The same for the longest events, since each stream also makes a copy. */
+    /**
+     * The most that they may add in that way, however long the events are, since each stream also
+     * makes a copy.
+     */
     private static final int UNMEASURED_BYTES_MAX = 4 << 20;
 
-    /** A keyspace's budget can be smaller than the usual limit of a connection. */
+    /**
+     * A further part waits while the unread parts of its connection exceed a quarter of the budget.
+     * A keyspace's budget can be smaller than the usual limit of a connection.
+     */
     private static final int CONNECTION_BUDGET_PARTS = 4;
 
     private final Call call;
@@ -126,7 +135,10 @@ final class WatchSender {
         releasePart();
     }
 
-    /** Returns the first part if the previous pairs are too long to be sent at once. */
+    /**
+     * Sends the events at once and returns null, unless their previous pairs are too long. Then it
+     * sends nothing, and returns the first part for {@link #sendPart}.
+     */
     @Nullable WatchPart sendIfShort(Events message, long begun) {
         WatchEvents events = message.events();
         WatchBody whole;
@@ -154,7 +166,10 @@ final class WatchSender {
         return WatchPart.of(message.events(), from, fragments, messageBytesMax, store);
     }
 
-    /** Returns the part that is next: the same one if it waits, null if none is left. */
+    /**
+     * Sends a part if it has its memory. Returns the part that is next: the same one if it has to
+     * wait, and null if none is left.
+     */
     @Nullable WatchPart sendPart(Events message, WatchPart part, long begun) {
         if (!part.fitsMessage()) {
             giveUp(message, part, "a response must be shorter than 2 GiB");
@@ -188,6 +203,10 @@ final class WatchSender {
         return hasMore ? partOf(message, part.to()) : null;
     }
 
+    /**
+     * Adds a part to its connection's unread parts. Returns false if it has to wait for the client
+     * to read others.
+     */
     private boolean countForConnection(long bytes) {
         if (connection == null) {
             return true;
@@ -221,7 +240,10 @@ final class WatchSender {
         }
     }
 
-    /** Like any compacted watcher, this one keeps its id until the client cancels it. */
+    /**
+     * Ends a watcher as compacted, because a part cannot be sent. Like any compacted watcher, it
+     * keeps its id until the client cancels it.
+     */
     private void giveUp(Events message, WatchPart part, String why) {
         long revision = message.events().get(part.from()).modRevision();
         message.delivery().hasEnded = true;

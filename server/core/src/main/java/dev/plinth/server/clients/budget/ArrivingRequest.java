@@ -8,12 +8,14 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory for the request of one call, from its announcement on. If there is no room for a unary
- * request, it waits, and its client can send no more than the stream's first window.
+ * Reserves the memory for one call's request, from the moment that the client announces its length.
+ * If the {@link MemoryBudget} has no room for a unary request, the request waits, and its client
+ * can send no more than the stream's initial flow-control window.
  *
- * <p>Those first bytes are charged too, and a request is refused if too many of them wait. Messages
- * on streams are charged as they arrive, but neither wait nor are refused, because a lease must not
- * expire just because others send a lot. Only a keyspace's long ones need {@link #checkRoom}.
+ * <p>Those first bytes are charged too, as <i>unreserved</i> bytes, and a request is refused if the
+ * store has too many of them. Messages on streams are charged as they arrive, but neither wait nor
+ * are refused, because a lease must not expire just because others send a lot. Only while the
+ * process has keyspaces must a long message on a stream pass {@link #checkRoom}.
  *
  * <p>A client can freeze or vanish after it got the memory, and its connection may then stay open
  * for hours. So a request that stops arriving gives its memory to those that wait. It can still be
@@ -23,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The request arrives on an event loop; other threads read it, grant memory and take it back.
  */
 public final class ArrivingRequest extends Reservation {
-    /** The call of a request that may wait. Any thread may tell it. */
+    /** The callbacks of the call whose request may have to wait. They may run on any thread. */
     public interface Owner {
         /** The request that had to wait has its memory. */
         void admitted();
@@ -46,11 +48,15 @@ public final class ArrivingRequest extends Reservation {
      */
     private static final int STOPPED_SECONDS = 2;
 
-    /** On a busy connection, it has stopped if little of itself arrived in so many seconds. */
+    /**
+     * On a busy connection, a request has stopped if few of its own bytes have arrived in this many
+     * seconds.
+     */
     private static final int PASSED_OVER_SECONDS = 4;
 
     private static final int PROGRESS_BYTES_MIN = 4096;
 
+    /** The value of {@link #unreserved} after {@link #end}. */
     private static final long ENDED = -1;
 
     private static final AtomicLongFieldUpdater<ArrivingRequest> UNRESERVED =
@@ -61,11 +67,20 @@ public final class ArrivingRequest extends Reservation {
     /** The received bytes that the reservation does not cover. */
     private volatile long unreserved;
 
+    /**
+     * Whether arriving bytes need no charge, because the request is small or has its reservation.
+     */
     private volatile boolean isCovered;
+
+    /**
+     * Counts the bytes that arrive on the request's connection. Null unless the request had to be
+     * watched for a stop.
+     */
     private volatile @Nullable LongSupplier progress;
+
     private volatile int length;
 
-    /** Only the event loop writes it. */
+    /** How many bytes have arrived. Only the event loop writes it. */
     private volatile long arrivedBytes;
 
     /** Only for the event loop. */
@@ -86,7 +101,8 @@ public final class ArrivingRequest extends Reservation {
     }
 
     /**
-     * Call this when a message has announced its length. Returns false if it must wait.
+     * Reserves the memory for a message that has announced its length. Returns false if the message
+     * must wait. The owner then learns the outcome.
      *
      * @param connectionBytes counts what arrives on its connection; null if the call needs nothing
      *     more from its client
@@ -113,11 +129,18 @@ public final class ArrivingRequest extends Reservation {
         return false;
     }
 
-    /** Call this if {@link #admits} comes only later. What arrives until then is charged. */
+    /**
+     * Records a message's length if {@link #admits} is called only later. The bytes that arrive
+     * until then are charged as unreserved.
+     */
     public void postpone(int messageBytes) {
         length = messageBytes;
     }
 
+    /**
+     * Marks the request as having its memory, and lets the budget check each second that it keeps
+     * arriving.
+     */
     private void cover(@Nullable LongSupplier connectionBytes) {
         isCovered = true;
         if (connectionBytes != null) {
@@ -147,8 +170,9 @@ public final class ArrivingRequest extends Reservation {
     }
 
     /**
-     * Refuses a message on a stream if too many bytes have no reservation. Its own stay charged,
-     * because its buffers may stay until the client reads the refusal.
+     * Throws to refuse a message on a stream, if the store has too many unreserved bytes. The
+     * message's own bytes stay charged, because its buffers may stay until the client reads the
+     * refusal.
      */
     public void checkRoom() throws RefusedException {
         if (!memory.fitsUnreserved(0)) {
@@ -156,7 +180,10 @@ public final class ArrivingRequest extends Reservation {
         }
     }
 
-    /** Returns false if the call goes on, and there are too many such bytes. */
+    /**
+     * Charges bytes that no reservation covers, unless the call has ended. Returns false if the
+     * store now has too many such bytes.
+     */
     private boolean chargeUnreserved(long bytes) {
         boolean fits = memory.chargeUnreserved(bytes);
         if (UNRESERVED.getAndAccumulate(
@@ -168,7 +195,10 @@ public final class ArrivingRequest extends Reservation {
         return fits;
     }
 
-    /** Called once a second while the request has its memory and is not complete. */
+    /**
+     * Checks whether the request has stopped arriving, and takes its memory back if others wait.
+     * Called once a second while the request has its memory and is not complete.
+     */
     void secondPassed(boolean othersWait) {
         long arrived = arrivedBytes;
         long now = Objects.requireNonNull(progress).getAsLong();
@@ -187,6 +217,10 @@ public final class ArrivingRequest extends Reservation {
         }
     }
 
+    /**
+     * Gives up the reservation of a stopped request, and charges only what has arrived. If there is
+     * no room for that, the request is refused.
+     */
     private void giveWay(long arrived, Owner told) {
         if (memory.fitsStoppedRequest(arrived)) {
             isCovered = false;
@@ -226,6 +260,10 @@ public final class ArrivingRequest extends Reservation {
         unwatch();
     }
 
+    /**
+     * Releases the unreserved bytes, and sets their count to {@code next}, which is 0 or {@link
+     * #ENDED}.
+     */
     private void releaseUnreserved(long next) {
         long held =
                 UNRESERVED.getAndAccumulate(this, next, (now, then) -> now == ENDED ? ENDED : then);

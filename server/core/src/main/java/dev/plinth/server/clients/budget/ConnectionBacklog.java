@@ -4,7 +4,11 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 
-/** Counts the long watch messages of all streams on a connection, queued or sent. Any thread. */
+/**
+ * Counts the bytes of the long watch messages, queued or sent, that the client of one connection
+ * has not read yet. The watch streams of a keyspace wait here while their connection has too many.
+ * Any thread.
+ */
 public final class ConnectionBacklog {
     private final Set<Runnable> waiters = new LinkedHashSet<>();
     private long bytes;
@@ -13,7 +17,7 @@ public final class ConnectionBacklog {
     /**
      * Whether the count is within a limit.
      *
-     * @param waiter if not, runs once when it is
+     * @param waiter if the count is too high, runs once when it has fallen to the limit
      */
     public synchronized boolean isWithin(long bytesMax, Runnable waiter) {
         latestBytesMax = bytesMax;
@@ -31,7 +35,7 @@ public final class ConnectionBacklog {
         bytes += more;
     }
 
-    /** May run the waiters. */
+    /** Subtracts bytes from the count, and runs the waiters if it is within the limit again. */
     public void remove(long less) {
         List<Runnable> told;
         synchronized (this) {

@@ -25,13 +25,17 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits the memory that all requests use together. A call gets its memory before it allocates it,
- * through a {@link Reservation}, and waits if others have it.
+ * Limits the memory that the calls of one store's clients use together. A call gets its memory
+ * before it allocates it, through a {@link Reservation}, and waits if others have it.
  *
  * <p>Incoming requests and responses have a pool each. A call that holds memory for its request may
  * wait for that of its response, but never the other way round, so calls cannot block each other
  * for ever. Watchers and leases make both pools smaller, as the {@link MemoryPlan} says. So do
  * other stores in the process, through the {@link StoreQuotas}.
+ *
+ * <p>Two kinds of memory are outside the pools. The <i>backlog</i> is what waits for slow clients,
+ * mostly watch events, and takes at most a quarter of the budget from responses. <i>Unreserved</i>
+ * bytes have arrived for requests that have no reservation.
  *
  * <p>Charges are estimates of heap and network buffer memory. Any thread. A charge costs two atomic
  * additions, or nothing if there is no budget.
@@ -62,12 +66,15 @@ public final class MemoryBudget {
 
     private record Counts(AtomicLong chargedBytes, AtomicLong refusals) {}
 
-    /** Requests and writes get one part in this many, and responses the rest. */
+    /** Requests and writes get a third of the budget, and responses the rest. */
     private static final int INCOMING_PARTS = 3;
 
     private static final int BACKLOG_PARTS = 4;
 
-    /** If streams wait so long for the reserve, those that hold it have stopped reading. */
+    /**
+     * If streams wait this long for {@link #hasBacklogReserve}, the clients that hold the backlog
+     * are assumed to have stopped reading.
+     */
     private static final int STUCK_SECONDS = 5;
 
     /** With this budget, hundreds of requests can wait although each has sent 1 MiB. */
@@ -94,7 +101,7 @@ public final class MemoryBudget {
     private final AtomicBoolean isSecondPlanned = new AtomicBoolean();
     private volatile @Nullable ScheduledExecutorService timer;
 
-    /** How much of the backlog other stores see. */
+    /** How much of the backlog counts as this store's use when memory is divided between stores. */
     private volatile long seenBacklogBytesMax;
 
     /**
@@ -162,8 +169,8 @@ public final class MemoryBudget {
     }
 
     /**
-     * Lets other stores see all of the backlog, so that they leave room for it, and it can be taken
-     * back. The store's own calls still lose only a quarter to it.
+     * Counts the whole backlog as this store's use, so that other stores leave room for it, and it
+     * can be taken back. The store's own calls still lose only a quarter of the budget to it.
      *
      * <p>Only for a keyspace, whose streams and long messages are limited. The main store charges a
      * shared event once for each of any number of streams, which would crowd out all keyspaces.
@@ -173,6 +180,7 @@ public final class MemoryBudget {
         refresh();
     }
 
+    /** The memory of leases and watchers, which does not come back by waiting. */
     private long lastingBytes() {
         return leaseBytes.getAsLong() + watchers.get();
     }
@@ -206,7 +214,10 @@ public final class MemoryBudget {
         return limitBytes > 0;
     }
 
-    /** Whether a request that waits should hold little, even if a large one then arrives later. */
+    /**
+     * Whether the budget is so small that streams should start with a narrow flow-control window. A
+     * waiting request then holds little memory, but a large request takes longer to arrive.
+     */
     public boolean isTight() {
         return isBounded() && limitBytes < AMPLE_BYTES;
     }
@@ -234,7 +245,10 @@ public final class MemoryBudget {
         return roomOf(shared.limitBytes(), forRequests.limitBytes());
     }
 
-    /** The same once other stores have given back what they hold. A call may wait for that. */
+    /**
+     * The most that one call can get once other stores have given back what they hold. A call may
+     * wait for that much.
+     */
     long attainableBytes() {
         return roomOf(shared.maxBytes(), forRequests.maxBytes());
     }
@@ -243,6 +257,7 @@ public final class MemoryBudget {
         return Math.min(Math.max(sharedBytes - lastingBytes(), leastOf(sharedBytes)), requestBytes);
     }
 
+    /** The part of the shared memory that leases and watchers must always leave to requests. */
     private long leastOf(long sharedBytes) {
         return Math.min(MemoryPlan.REQUEST_BYTES_MIN, Math.min(limitBytes, sharedBytes) / 2);
     }
@@ -289,7 +304,10 @@ public final class MemoryBudget {
         timer = newTimer;
     }
 
-    /** Call this after a request has begun to arrive, a call to wait, or a response to be sent. */
+    /**
+     * Schedules the next {@link #secondPassed}, unless it is scheduled already. Call this when a
+     * request begins to arrive, a call begins to wait, or a response is sent.
+     */
     void planSecond() {
         ScheduledExecutorService present = timer;
         if (present != null
@@ -317,7 +335,10 @@ public final class MemoryBudget {
         }
     }
 
-    /** Call this once a second, so that no call waits for ever. One thread at a time. */
+    /**
+     * Takes memory back from clients that have stopped sending or reading, and ends hopeless waits.
+     * Call this once a second, so that no call waits for ever. One thread at a time.
+     */
     public void secondPassed() {
         for (ArrivingRequest request : List.copyOf(arriving)) {
             request.secondPassed(incoming.waiting() > 0);
@@ -354,7 +375,10 @@ public final class MemoryBudget {
         addToWrite(bytes);
     }
 
-    /** Charges more for a write that is under way. It makes later ones fail, but never fails. */
+    /**
+     * Charges more memory for a write that is under way. This never fails, but may make later
+     * writes fail.
+     */
     public void addToWrite(long bytes) {
         if (isBounded()) {
             incoming.take(bytes);
@@ -407,12 +431,15 @@ public final class MemoryBudget {
         return fitsUnreserved(0);
     }
 
-    /** Whether so many more such bytes would stay within their limit. */
+    /** Whether so many more unreserved bytes would stay within their limit. */
     boolean fitsUnreserved(long bytes) {
         return unreserved.get() + bytes <= forUnreserved.limitBytes();
     }
 
-    /** The same for half of that limit. The other half is for requests that wait. */
+    /**
+     * Whether the bytes of a request that has stopped arriving fit into half of the limit for
+     * unreserved bytes. The other half is for requests that wait.
+     */
     boolean fitsStoppedRequest(long bytes) {
         return unreserved.get() + bytes <= forUnreserved.limitBytes() / 2;
     }
@@ -439,8 +466,9 @@ public final class MemoryBudget {
     }
 
     /**
-     * Charges what a client needs to make progress. Other requests lose no more than the quarter to
-     * it, since an event that a thousand streams share is charged a thousand times.
+     * Adds to the backlog without checking a limit, for data that a client needs to make progress.
+     * Other requests lose no more than a quarter of the budget to the backlog, since an event that
+     * a thousand streams share is charged a thousand times.
      */
     public void chargeBacklog(Use use, long bytes) {
         if (isBounded()) {
@@ -471,8 +499,9 @@ public final class MemoryBudget {
     }
 
     /**
-     * Whether a tenant's client may get a long message beyond the quarter. That is so up to half of
-     * the budget, which the queues of slow clients cannot fill.
+     * Whether a keyspace's client may get a long watch message although the backlog exceeds its
+     * quarter of the budget. That is so while the backlog is within half of the budget. The queues
+     * of slow clients cannot fill this <i>reserve</i>, because they stop at the quarter.
      *
      * @param waiter if not, runs once when that has changed or {@link #isReserveStuck}; must not
      *     take long

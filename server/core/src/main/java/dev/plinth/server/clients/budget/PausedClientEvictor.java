@@ -13,12 +13,13 @@ import org.jspecify.annotations.Nullable;
  * it. A client can pause or vanish, and its connection may then stay open for hours.
  *
  * <p>The member cannot see a client read. It sees the client take a large amount at once whenever
- * the flow-control window reopens, and nothing in between. So each amount earns the client the time
- * in which a slow reader would consume it, and a pause only begins after that time.
+ * the flow-control window reopens, and nothing in between. So after each such amount, the client
+ * gets as much time as a slow reader would need to consume it. Only after that time does the client
+ * count as paused.
  *
- * <p>A pause is free as long as it harms nobody. Only while another call has waited for a whole
- * second does this end paused calls, the oldest first, and only those whose memory lets that call
- * go on.
+ * <p>A paused call is left alone as long as it harms nobody. This class ends paused calls only
+ * while another call has waited for a whole second. It ends the oldest first, and only those whose
+ * memory lets the waiting call go on.
  *
  * <p>Any thread. A response costs an allocation, takes this object's lock twice, and adds a task to
  * its loop for each second that it lasts.
@@ -29,7 +30,7 @@ final class PausedClientEvictor {
 
     private static final int PROGRESS_BYTES_MIN = 4096;
 
-    /** Each such amount that a client takes earns it one second. */
+    /** The speed that is assumed for a slow reader. */
     private static final int SLOW_BYTES_PER_SECOND = 64 << 10;
 
     /** The longest that a client may take nothing. Calls that wait are refused after twice that. */
@@ -78,7 +79,10 @@ final class PausedClientEvictor {
         return List.copyOf(holders.values());
     }
 
-    /** Calls end one after the other, because each end changes who waits and for how much. */
+    /**
+     * Ends the next paused call whose memory is needed, on that call's loop. Calls end one after
+     * the other, because each end changes who waits and for how much.
+     */
     private void endNext() {
         Holder next = nextToEnd();
         if (next != null && !next.isEndDue) {
@@ -119,6 +123,7 @@ final class PausedClientEvictor {
             return pausedSeconds >= PAUSED_SECONDS;
         }
 
+        /** Updates for how long the client has paused. Runs once a second. */
         void check() {
             isCheckDue = false;
             if (noteProgress()) {
@@ -146,6 +151,7 @@ final class PausedClientEvictor {
             return keepsUp;
         }
 
+        /** Gives the client the time in which a slow reader would consume these bytes. */
         private void earn(long bytes) {
             unreadBytes = Math.min(unreadBytes + bytes, UNREAD_BYTES_MAX);
         }

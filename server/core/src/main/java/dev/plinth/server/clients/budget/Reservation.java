@@ -13,8 +13,9 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory that one call holds for its request or its response. A call holds nothing of a pool
- * while it waits for it. One thread at a time may change the amount; any thread may close it.
+ * One call's part of the {@link MemoryBudget}, for its request or its response. A call holds
+ * nothing of a pool while it waits for that pool. One thread at a time may change the amount; any
+ * thread may close the reservation.
  */
 public sealed class Reservation implements AutoCloseable permits ArrivingRequest {
     private static final AtomicLongFieldUpdater<Reservation> HELD =
@@ -24,15 +25,19 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     private static final long CLOSED = -1;
 
     /**
-     * Overcommitted memory counts among the bytes that no reservation covers, whose limit is
-     * divided between all stores. That limit is meant for network buffers. With this weight, all of
-     * it in the process takes less than a quarter of the budget from the heap.
+     * Each overcommitted byte, which is one taken beyond the pool, counts as this many unreserved
+     * bytes. The limit for unreserved bytes is divided between all stores, and is meant for network
+     * buffers. With this weight, all overcommitted memory in the process takes less than a quarter
+     * of the budget from the heap.
      */
     private static final int OVERCOMMIT_WEIGHT = 3;
 
     final MemoryBudget memory;
     private final Use use;
+
+    /** The bytes that are taken from the pool, or {@link #CLOSED}. */
     private volatile long held;
+
     private volatile long overcommitted;
     private volatile @Nullable Wait latestWait;
     private volatile boolean dependsOnClient;
@@ -56,8 +61,8 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
-     * Like {@link #tryAcquire}, for a call that cannot wait. It passes those that do, and keeps
-     * what it has if the rest does not fit.
+     * Like {@link #tryAcquire}, for a call that cannot wait. It goes ahead of the waiting calls. If
+     * the larger amount does not fit, it returns false and keeps what it has.
      */
     public boolean tryGrowTo(long bytes) {
         long before = Math.max(held, 0);
@@ -95,7 +100,11 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         return true;
     }
 
-    /** Like {@link #tryOvercommitTo}, for a request that is on the heap already. */
+    /**
+     * Reserves memory for a request that is on the heap already, like {@link #tryOvercommitTo}.
+     *
+     * @throws RefusedException if even overcommitting is not enough
+     */
     public void acquireArrived(long bytes) throws RefusedException {
         if (!tryOvercommitTo(bytes)) {
             throw tooManyWait(bytes);
@@ -117,6 +126,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         return Math.max(held, 0);
     }
 
+    /** Sets how many bytes are held beyond the pool. */
     private void overcommit(long bytes) {
         if (bytes != overcommitted) {
             long more = bytes - OVERCOMMITTED.getAndSet(this, bytes);
@@ -128,9 +138,10 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
-     * Refuses a response's amount that no wait could bring, with a remedy of the caller's.
+     * Throws if a response needs more memory than any call can get, however long it waits.
      *
-     * @param remedy gets the most bytes that a call can have
+     * @param remedy returns the advice for the error message, given the most bytes that a call can
+     *     have
      */
     public static void checkAttainable(MemoryBudget memory, long bytes, LongFunction<String> remedy)
             throws RefusedException {

@@ -8,9 +8,10 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Memory for the health checks and compactions of a keyspace whose open calls have reached their
- * limit. Only its request shows that a call is one. Until then it gives way to newer calls, so
- * clients that send no request cannot occupy it. Any thread.
+ * A little memory that is set aside for the health checks and compactions of a keyspace whose open
+ * calls have reached their limit. Only a call's request shows whether it is one of these. Until
+ * that request arrives, the call's slot is provisional, and a newer call may take it. So clients
+ * that send no request cannot occupy the capacity. Any thread.
  */
 public final class ReservedCapacity {
     /** The slot of one call. */
@@ -63,7 +64,10 @@ public final class ReservedCapacity {
         return slot;
     }
 
-    /** Keeps a provisional slot until it is left. Returns false if it is lost already. */
+    /**
+     * Makes a provisional slot permanent, until {@link #leave}. Returns false if a newer call has
+     * taken it already.
+     */
     public synchronized boolean keep(Slot slot) {
         if (provisional.remove(slot)) {
             provisionalBytes -= slot.bytes;
@@ -73,7 +77,7 @@ public final class ReservedCapacity {
         return slot.isKept;
     }
 
-    /** Does nothing if the slot is lost or left already. */
+    /** Frees a slot. Does nothing if a newer call has taken it, or it is free already. */
     public synchronized void leave(Slot slot) {
         if (provisional.remove(slot)) {
             provisionalBytes -= slot.bytes;

@@ -20,13 +20,13 @@ import java.util.function.Predicate;
  * Limits what a member keeps in memory for its data: the key index, and the leases with their keys.
  * Both can outgrow a small member long before the database reaches its quota. The member would be
  * killed, and killed again at each start. So it refuses the writes of its own clients that would
- * add to a part that is full. Entries of the log are always applied. The same goes for a disk whose
- * rest other stores need.
+ * add to a part that is full. Entries of the log are always applied. This class also refuses puts
+ * while other stores need the rest of the disk.
  *
  * <p>Any thread. While there is room, a check reads two counters.
  */
 public final class StoreMemory {
-    /** One of the things that are limited. */
+    /** One limited kind of memory, the key index or the leases, with its use and its limit. */
     public static final class Part {
         private final String label;
         private final String complaint;

@@ -12,7 +12,10 @@ import org.jspecify.annotations.Nullable;
  * like the response of a range. Any thread.
  */
 public final class WatchResponseMemory implements AutoCloseable {
-    /** The limit of the backlog is not exact, so it must not get amounts that matter alone. */
+    /**
+     * A longer response never counts as backlog. Concurrent charges can exceed the backlog's limit,
+     * which is harmless only for small amounts.
+     */
     private static final long BACKLOG_BYTES_MAX = 8L << 20;
 
     private final MemoryBudget memory;

@@ -3,7 +3,10 @@ package dev.plinth.server.clients.call;
 import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.state.result.RefusedException;
 
-/** Continues a call after a successful wait, and fails it otherwise. */
+/**
+ * The callback for a unary call that waits for a read barrier or for entries to be applied. It
+ * continues the call if the wait succeeds, and refuses the call otherwise.
+ */
 public final class CallBarrier implements BarrierCallback {
     private final UnaryCall call;
     private final Runnable next;
@@ -14,7 +17,7 @@ public final class CallBarrier implements BarrierCallback {
     }
 
     /**
-     * Pins the call until the wait is over.
+     * Creates the callback, and pins the call's {@link Permit} until the wait is over.
      *
      * @param next must not block
      */

@@ -52,6 +52,10 @@ public final class CallGuard {
         };
     }
 
+    /**
+     * Throws if a call with these headers must be refused, for one of the reasons in the class
+     * comment.
+     */
     public void check(boolean allowedOnLearner, Headers headers) throws RefusedException {
         if (member.clusterVersion() == null) {
             throw notHere(EtcdError.NOT_CAPABLE);
@@ -72,7 +76,10 @@ public final class CallGuard {
         return !servesAsLearner && member.isLearner();
     }
 
-    /** etcd 3.5 says Unavailable, and its clients try again or elsewhere only after that code. */
+    /**
+     * The error for a call that this member cannot serve. As etcd 3.5, it has the code Unavailable,
+     * because the clients of that version try again or elsewhere only after that code.
+     */
     private RefusedException notHere(EtcdError error) {
         return member.runsAs(CompatVersion.V3_5)
                 ? RefusedException.unavailable(error)

@@ -133,8 +133,9 @@ public final class Callers {
     private record Waiter(String token, Action action, Refusal refusal) {}
 
     /**
-     * The member keeps this until the timeout. So it lets go of a call that ends, whose request is
-     * no longer charged: anybody could fill the heap with those and a made-up token.
+     * Waits until the member has applied a token's log index. The member keeps this object until
+     * the timeout, so it drops its reference to a call that ends earlier. That call's request is no
+     * longer charged, and anybody could fill the heap with such calls and a made-up token.
      */
     private final class TokenWait implements BarrierCallback {
         private final AtomicReference<@Nullable Waiter> waiter;
@@ -183,7 +184,10 @@ public final class Callers {
         }
     }
 
-    /** Also reports unexpected errors, because no one else would end the call. */
+    /**
+     * Looks up the user after a wait for the token, and runs the action. It also reports unexpected
+     * errors, because no one else would end the call.
+     */
     private void lookUpLate(String token, Action action, Refusal refusal) {
         try {
             run(action, auth.caller(token), refusal);
@@ -197,7 +201,10 @@ public final class Callers {
         }
     }
 
-    /** Reports all expected errors, because no one else would after a wait. */
+    /**
+     * Runs the action, and passes its expected errors to the refusal, because no one else would
+     * catch them after a wait.
+     */
     private static void run(Action action, Caller caller, Refusal refusal) {
         try {
             action.run(caller);

@@ -7,12 +7,13 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The other end of a connection, which all of its calls share.
+ * What the services know about the client of a connection. All calls of the connection share it.
  *
  * @param address null for a caller in this process
  * @param certificateUser the user of calls without a token; null unless certificates name users
- * @param unread null for a caller in this process, which takes one response at a time
- * @param flowCache finds its flow in the scheduler
+ * @param unread the responses that the client has not read yet; null for a caller in this process,
+ *     which takes one response at a time
+ * @param flowCache remembers the connection's flow in the scheduler
  * @param abandonedBytes the memory of its cancelled calls that still wait for a thread
  */
 public record Client(
@@ -52,8 +53,8 @@ public record Client(
      * empty user, who has no rights. As in etcd, its reads then get "permission denied" instead of
      * "user name is empty", and health checks count that as healthy.
      *
-     * <p>A gateway's certificate is its own, not that of its clients. Every gateway for gRPC sends
-     * the header that this looks for.
+     * <p>A call with the header {@code grpcgateway-accept} has come through a gRPC gateway. It gets
+     * no user, because the certificate is the gateway's own, and not that of its client.
      */
     public static @Nullable String certificateUser(Call call) {
         return call.headers().get("grpcgateway-accept") == null ? of(call).certificateUser : null;

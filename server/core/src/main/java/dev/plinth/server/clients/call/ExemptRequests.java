@@ -1,8 +1,8 @@
 package dev.plinth.server.clients.call;
 
 /**
- * Which requests of a method check the health or compact, and so are exempt from limits. Any
- * thread.
+ * Recognizes the requests of one method that are health checks or compactions. They are served even
+ * when a keyspace has reached its limit of open calls. Any thread.
  */
 public interface ExemptRequests {
     /** Longer requests are not exempt, so they need not be decoded to tell. */

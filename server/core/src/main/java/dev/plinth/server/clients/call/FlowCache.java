@@ -4,7 +4,10 @@ import dev.plinth.server.fair.Flow;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Remembers a connection's flow in the scheduler, which spares its calls the search. */
+/**
+ * Remembers the scheduler's {@link Flow} for a connection, so that its calls need not look up their
+ * user each time. Any thread.
+ */
 public final class FlowCache {
     private record Taken(@Nullable String token, Flow flow) {}
 

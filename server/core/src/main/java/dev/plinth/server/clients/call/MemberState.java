@@ -12,7 +12,8 @@ import dev.plinth.server.state.auth.AuthStore;
 import java.util.function.Supplier;
 
 /**
- * This member and its data.
+ * One store on this member, as the client services see it: its raft member, its data and its
+ * limits.
  *
  * @param member proposes writes, and waits for what others have written
  * @param backend returns the current backend, which a leader's snapshot may replace

@@ -9,9 +9,10 @@ import java.util.Locale;
 import java.util.stream.Stream;
 
 /**
- * The states in which a store refuses valid calls on this member, whoever makes them. Each asks the
- * method that also decides the refusal, and the probes, the metrics, the status and the doctor all
- * ask here. A new limit must be listed, or they will call the store healthy.
+ * The states in which a store refuses valid calls on this member, whoever makes them. The health
+ * checks, the metrics, the status and {@code plinth ctl doctor} all get them from here. Each state
+ * is tested with the same method that decides the refusal. A new limit must be listed here, or they
+ * will all call the store healthy.
  *
  * <p>The texts name no key, user or path, because the probes need no login. Any thread.
  */
@@ -63,20 +64,21 @@ public enum Obstacle {
         this.remedy = remedy;
     }
 
-    /** Those that a store has now. This changes and counts nothing. */
+    /** The obstacles that a store has now. This changes and counts nothing. */
     public static List<Obstacle> of(MemberState state) {
         return Stream.of(values()).filter(each -> each.holds(state)).toList();
     }
 
-    /** The same for those that are a {@linkplain #isShortage shortage}. */
+    /** The obstacles that a store has now and that are a {@linkplain #isShortage shortage}. */
     public static List<Obstacle> shortagesOf(MemberState state) {
         return of(state).stream().filter(Obstacle::isShortage).toList();
     }
 
     /**
      * The shortages that make a store unhealthy to etcd's clients: in {@code /health} and in the
-     * errors of its status. Their tools restart such a member or send it no calls, and often all
-     * members have the same shortage. So, as with etcd's alarm, it counts only if no put succeeds.
+     * errors of its status. Operators' tools restart an unhealthy member or send it no calls, and
+     * often all members have the same shortage. So, as with etcd's NOSPACE alarm, a shortage counts
+     * only if no put succeeds.
      */
     public static List<Obstacle> failingHealth(MemberState state) {
         return Stream.of(values())

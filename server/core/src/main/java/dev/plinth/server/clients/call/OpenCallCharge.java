@@ -15,8 +15,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one call counts against a {@link CallQuota}. It is charged before the method starts, and the
- * call's {@link Permit} releases it, on any thread. All else runs on the call's loop.
+ * Charges the estimated memory of one open call to its keyspace's {@link CallQuota}. The call is
+ * charged before its method starts, and its {@link Permit} releases the charge by running this
+ * object, on any thread. All else runs on the call's loop.
  */
 public final class OpenCallCharge implements Runnable {
     private static final long CALL_BYTES = 6 << 10;
@@ -24,10 +25,16 @@ public final class OpenCallCharge implements Runnable {
     /** What a put takes, with its headers. */
     static final long USUAL_BYTES = CALL_BYTES + 512;
 
-    /** A contender also has a thread, and calls of its own. */
+    /**
+     * The charge for a contender, which is a call of the lock or election service. It also has a
+     * thread, and makes calls of its own.
+     */
     private static final long CONTENDER_BYTES = 24 << 10;
 
-    /** It keeps its name in its request, in its key, and in those calls. */
+    /**
+     * A contender is charged this many times the size of its request, because the lock's name is in
+     * the request, in its key, and in its own calls.
+     */
     private static final long CONTENDER_COPIES = 8;
 
     private static final Set<String> CONTENDERS =
@@ -45,7 +52,7 @@ public final class OpenCallCharge implements Runnable {
     }
 
     /**
-     * The same method, which refuses the calls for which the quota has no room.
+     * Wraps a method so that its calls are charged, and are refused if the quota has no room.
      *
      * @param method must listen with a {@link RequestReader}, unless it ends the call at its start
      * @param exempt the requests that get through even then; null if it has none

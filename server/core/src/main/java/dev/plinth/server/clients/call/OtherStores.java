@@ -8,11 +8,15 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keyspaces beside a main store, so that its probes and its status can say what they leave out.
- * A keyspace itself has none. Any thread.
+ * Tells the main store about the keyspaces on the same member, so that its health checks and its
+ * status can report them. The keyspaces' module supplies the functions. In a keyspace itself, the
+ * counts are 0. Any thread.
  */
 public final class OtherStores {
-    /** A field of the status that etcd does not define, so its clients skip it. */
+    /**
+     * The field of {@code StatusResponse} with the number of keyspaces. etcd does not define it, so
+     * its clients skip it.
+     */
     private static final int COUNT_FIELD = 1000;
 
     private volatile IntSupplier count = () -> 0;
@@ -25,12 +29,12 @@ public final class OtherStores {
         troubled = inTrouble;
     }
 
-    /** The keyspaces that are not deleted. */
+    /** The number of keyspaces that are not deleted. */
     public int count() {
         return count.getAsInt();
     }
 
-    /** Those of them that refuse calls on this member. */
+    /** The number of keyspaces that refuse calls on this member. */
     public int troubled() {
         return troubled.getAsInt();
     }
@@ -40,7 +44,9 @@ public final class OtherStores {
         diskStall = complaint;
     }
 
-    /** Why their writes show that the member's disk hangs; null if they do not. */
+    /**
+     * Describes how the writes of keyspaces show that the member's disk hangs; null if they do not.
+     */
     public @Nullable String diskStall() {
         return diskStall.get();
     }

@@ -7,9 +7,10 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call with one request, beyond its keyspace's limit of open calls. It waits in the {@link
- * ReservedCapacity} for its request, and its method starts only if that is exempt. For the call's
- * loop.
+ * Handles a call that arrives while its keyspace has reached its limit of open calls. The call
+ * waits for its single request in a slot of the {@link ReservedCapacity}. Its method starts only if
+ * that request is a health check or a compaction ({@link ExemptRequests}). Otherwise the call is
+ * refused. For the call's loop.
  */
 final class OverQuotaCall implements Call.Listener {
     private final Call call;
@@ -19,6 +20,8 @@ final class OverQuotaCall implements Call.Listener {
     private final Status refusal;
     private ReservedCapacity.@Nullable Slot slot;
     private byte @Nullable [] request;
+
+    /** The method's own listener, once the method has started. */
     private Call.Listener inner = Call.Listener.NONE;
 
     OverQuotaCall(

@@ -58,7 +58,9 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         default void closed() {}
     }
 
-    /** What stands in the place of a task for {@link #whenClosed}. */
+    /**
+     * The values of {@link #onClose} when it holds no task: before and after the permit is closed.
+     */
     private enum Mark implements Runnable {
         OPEN,
         CLOSED;
@@ -67,13 +69,19 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         public void run() {}
     }
 
-    /** A call that waits for memory asks for this part more, since its response may grow. */
+    /**
+     * A call that waits for memory asks for a sixteenth more, since its response may grow
+     * meanwhile.
+     */
     private static final int GROWTH_PARTS = 16;
 
     /** Like the gateway, this counts a request's bytes and what they are decoded to. */
     private static final int GATEWAY_COPIES = 2;
 
-    /** The {@link #references} after the last one. Later pins cannot bring that back to 0. */
+    /**
+     * The value of {@link #references} after the last reference is gone. It is so low that later
+     * pins cannot bring it back to 0.
+     */
     private static final int RELEASED = Integer.MIN_VALUE / 2;
 
     private static final AtomicReferenceFieldUpdater<Permit, Runnable> ON_CLOSE =
@@ -100,7 +108,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     private volatile @Nullable Runnable cancelTokenWait;
     private volatile boolean isSuspended;
 
-    /** Runs when the last reference is gone. Set by somebody who has one. */
+    /** Runs when the last reference is gone. Only a thread that holds a reference sets it. */
     private @Nullable Runnable onRelease;
 
     /** Null until a request is large enough to be charged. Set on the call's loop. */
@@ -121,7 +129,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     /** Whether the connection's {@link UnreadResponses} may know this call. */
     private volatile boolean isAmongUnread;
 
-    /** The bytes that these count for the response; guarded by their lock. */
+    /**
+     * The bytes that the connection's {@link UnreadResponses} counts for the response; guarded by
+     * that object's lock.
+     */
     long unreadBytes;
 
     /** Counts the response against the rate limits. Set before another thread gets the call. */
@@ -218,7 +229,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         }
     }
 
-    /** The same for the latest wait for a token. The task may run twice. */
+    /**
+     * Sets the task that cancels the call's latest wait for a token. It runs when the permit is
+     * closed, or now if it is closed already, and may run twice.
+     */
     void cancelTokenWaitWith(Runnable task) {
         cancelTokenWait = task;
         if (isClosed()) {
@@ -228,7 +242,11 @@ public final class Permit extends Job implements ResponseCharging.Memory {
 
     // Pins.
 
-    /** Call this before a queue gets the call, unless that queue forgets a call that has ended. */
+    /**
+     * Keeps the call's request and its place among the open calls charged until {@link #unpin},
+     * even if the call ends. Call this before a queue gets the call, unless that queue forgets a
+     * call that has ended.
+     */
     public void pin() {
         if (sharesHeap) {
             REFERENCES.incrementAndGet(this);
@@ -284,7 +302,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         }
     }
 
-    /** Pins another call as long as this one, which has ended and has worked for it, is pinned. */
+    /**
+     * Keeps {@code outer} pinned for as long as this permit is pinned. It is for an internal call
+     * that has ended, and that was made for the outer call, such as a lock's transaction.
+     */
     public void passPinsTo(Permit outer) {
         if (sharesHeap && REFERENCES.incrementAndGet(this) > 0) {
             outer.pin();
@@ -322,7 +343,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         endTurn(/* isMeasured= */ false);
     }
 
-    /** Call this before a wait that {@link #resumeLater} ends. */
+    /**
+     * Marks the call as waiting for a turn or a rate limit. Call this before a wait that {@link
+     * #resumeLater} ends.
+     */
     public void suspend() {
         isSuspended = true;
     }
@@ -381,7 +405,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         arriving = request;
     }
 
-    /** Charges a part of a complete request, in place of that of the previous one. */
+    /**
+     * Charges the part of a complete request that no reservation covers. This replaces the charge
+     * for the previous request.
+     */
     void chargeUncovered(long bytes) throws RefusedException {
         newUncovered().acquireArrived(bytes);
     }
@@ -509,7 +536,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         }
     }
 
-    /** Also for a long response that arrives after an error has ended the call. */
+    /**
+     * Stops counting the call among its connection's unread responses. This also runs for a long
+     * response that arrives after an error has ended the call.
+     */
     void releaseUnread() {
         if (isAmongUnread) {
             Objects.requireNonNull(Client.of(call).unread()).remove(this);
@@ -549,7 +579,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         releaseUncovered();
     }
 
-    /** Two threads may try this, while a third one ends the proposal. One charge at most stays. */
+    /**
+     * Charges a call that has ended while its proposal still keeps it in memory. Two threads may
+     * try this, while a third one ends the proposal. One charge at most stays.
+     */
     private void chargeProposal() {
         long bytes = -proposalBytes;
         if (bytes > 0) {

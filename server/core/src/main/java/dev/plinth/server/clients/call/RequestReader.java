@@ -14,22 +14,28 @@ import org.jspecify.annotations.Nullable;
  * Receives the requests of a call, and charges them to the call's {@link Permit} while they arrive.
  * It closes the permit when the call ends. For the call's loop.
  *
- * <p>While the process has keyspaces, each store also pays for a complete request that this does
- * not cover: one on a stream, one that was compressed, or one that has lost its memory. Thousands
- * of them could wait on the heap.
+ * <p>While the process has keyspaces, a complete request is also charged if no reservation covers
+ * it: a request on a stream, a compressed request, or one that has lost its memory because it
+ * stopped arriving. Thousands of them could otherwise wait on the heap.
  */
 public abstract class RequestReader implements Call.Listener, Permit.Holder, ArrivingRequest.Owner {
-    /** The charge for a tenant's open call covers so much of its request. */
+    /**
+     * This much of a request needs no charge of its own, because the charge for a keyspace's open
+     * call covers it.
+     */
     static final int FREE_BYTES = 4 << 10;
 
     protected final Call call;
     protected final Permit permit;
     private final MemoryBudget memory;
 
-    /** Goes on with a request that waits for its turn to arrive; otherwise null. */
+    /** Lets a request arrive once it has its early turn; null unless it waits for that turn. */
     private @Nullable Runnable arrival;
 
-    /** Only a tenant's lock or election has one. Gets a length, and may refuse the call. */
+    /**
+     * Charges the copies that a keyspace's lock or election makes of a request of the given length,
+     * and returns false if it has refused the call. Null for all other calls.
+     */
     private @Nullable IntPredicate tryChargeCopies;
 
     /** The length of the latest request on the wire; -1 if the call has no socket. */
@@ -63,12 +69,15 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
         return false;
     }
 
-    /** Lets a long request wait for its turn before it takes memory. */
+    /**
+     * Lets a long request take its turn in the scheduler before it arrives and takes memory.
+     * Returns false if it has to wait.
+     */
     protected boolean takeEarlyTurnOrWait(int length) {
         return true;
     }
 
-    /** Any wait for a turn or a rate limit is over. */
+    /** Called whenever a wait for a turn or a rate limit is over. */
     void waited() {}
 
     /** Ends the whole call. */
@@ -194,7 +203,10 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
         }
     }
 
-    /** Returns false if it has refused the call. */
+    /**
+     * Charges the part of a complete request that its reservation does not cover. Returns false if
+     * that has refused the call.
+     */
     private boolean tryChargeRest(int length) {
         // The gateway charges the body of a unary call itself.
         if (announcedBytes < 0 && waitsForMemory()) {

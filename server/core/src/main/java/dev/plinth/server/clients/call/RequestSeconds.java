@@ -20,10 +20,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The durations of reads and of requests that go through the log. As in etcd, a write succeeds here
- * if the log has applied it, even with an error such as a missing lease, and an invalid request
- * does not count. So alerts on {@code success="false"} are about the cluster, and not about its
- * clients. Any thread.
+ * Records the metric {@code etcd_server_request_duration_seconds}, for reads and for requests that
+ * go through the log. As in etcd, a write succeeds here if the log has applied it, even with an
+ * error such as a missing lease, and an invalid request does not count. So alerts on {@code
+ * success="false"} are about the cluster, and not about its clients. Any thread.
  */
 final class RequestSeconds {
     private static final Set<String> NOT_COUNTED =
@@ -60,7 +60,10 @@ final class RequestSeconds {
         return new Series(seconds.with(type, "true"), seconds.with(type, "false"), isRead);
     }
 
-    /** Details may follow etcd's text. */
+    /**
+     * Whether an error is that of an invalid request. Only the start of its text is compared,
+     * because details may follow etcd's text.
+     */
     private static boolean isNotCounted(Status status) {
         return NOT_COUNTED.stream().anyMatch(String.valueOf(status.getDescription())::startsWith);
     }
@@ -75,6 +78,10 @@ final class RequestSeconds {
         (isSuccess ? series.succeeded() : series.failed()).observeNanos(nanos);
     }
 
+    /**
+     * Whether an error is of a kind that comes from applying the entry, so that the log itself has
+     * worked.
+     */
     private static boolean isFromTheLog(Status status) {
         return switch (status.getCode()) {
             case NOT_FOUND, FAILED_PRECONDITION, OUT_OF_RANGE, PERMISSION_DENIED -> true;

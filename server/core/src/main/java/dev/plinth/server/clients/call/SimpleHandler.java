@@ -9,8 +9,10 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs a method that observers and the log of slow calls do not see: one that makes further calls
- * for its client, or only reports the member's health.
+ * Decodes the single request of a call, and starts a method without the checks, scheduling and
+ * reporting of a {@link UnaryCall}. It serves locks and elections, which make further calls for
+ * their client, gRPC's health service, and server streams, whose {@link ServerStreamHandler} checks
+ * and reports them itself.
  *
  * @param executor runs the method; null for the call's event loop
  */

@@ -12,7 +12,10 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
-/** Receives the only request of a call, and then starts its method. */
+/**
+ * The listener of a call that has exactly one request. It receives that request, and starts the
+ * call's {@link Method} when the client has ended its stream, on the event loop or on an executor.
+ */
 public final class SingleRequest extends RequestReader {
     /** What serves the request. Its methods are called like those of {@link RequestReader}. */
     public interface Method {
@@ -44,7 +47,10 @@ public final class SingleRequest extends RequestReader {
             return true;
         }
 
-        /** A method without an executor begins its waits itself, and goes on here. */
+        /**
+         * Continues a method without an executor after a wait for a turn or a rate limit, which the
+         * method has begun itself.
+         */
         default void resume() {}
 
         default void waited() {}
@@ -53,9 +59,10 @@ public final class SingleRequest extends RequestReader {
     }
 
     /**
-     * The limit of streams no longer counts cancelled calls. So while the threads are busy, a
-     * client could fill the heap by starting and cancelling them. If those of a connection take
-     * more than this, its new calls get no thread.
+     * The most memory that the cancelled calls of one connection may take in the queues of
+     * executors. Beyond that, its new calls for an executor are refused. The limit of streams no
+     * longer counts cancelled calls, so while the threads are busy, a client could fill the heap by
+     * starting and cancelling them.
      */
     static final int ABANDONED_BYTES_MAX = 8 << 20;
 
@@ -75,7 +82,9 @@ public final class SingleRequest extends RequestReader {
     /** Whether the call waits for its executor. Guarded by this object's lock. */
     private boolean isQueued;
 
-    /** Only a call that waits for its receiver has one. */
+    /**
+     * Lets the sending thread wait for the client. Null until {@link #awaitRoom} is first called.
+     */
     private volatile @Nullable Backpressure room;
 
     /**
@@ -212,7 +221,10 @@ public final class SingleRequest extends RequestReader {
         }
     }
 
-    /** The executor and the end of the call both try this, and the first one succeeds. */
+    /**
+     * Marks the call as no longer queued. The executor and the end of the call both try this, and
+     * only the first one gets true.
+     */
     private synchronized boolean leaveQueue() {
         boolean wasQueued = isQueued;
         isQueued = false;

@@ -46,10 +46,12 @@ public final class SlowCalls {
     /** For calls that have spent most of their time waiting for their turn. */
     static final int HELD_BACK_PER_SECOND_MAX = 5;
 
-    /** For all stores that have one {@link SharedLimit}. */
+    /** The most logged calls per second of all stores under one {@link SharedLimit} together. */
     static final int SHARED_CALLS_PER_SECOND_MAX = 20;
 
-    /** For each of them, so that one with a flood leaves lines to the others. */
+    /**
+     * The most for each of those stores, so that a store with a flood leaves lines to the others.
+     */
     static final int SHARING_STORE_CALLS_PER_SECOND_MAX = 5;
 
     private static final long SECOND_NANOS = 1_000_000_000L;
@@ -124,7 +126,10 @@ public final class SlowCalls {
         this.warnings = new Allowance(LINES_PER_SECOND_MAX, inARow);
     }
 
-    /** Passes reads and writes on to a record, which adds the field {@code breakdown} to lines. */
+    /**
+     * Sets the recorder that is told about each read and write, and that explains a slow one in the
+     * log field {@code breakdown}.
+     */
     public void recordWith(SlowCallRecorder newRecord) {
         record = newRecord;
     }
@@ -139,7 +144,8 @@ public final class SlowCalls {
     }
 
     /**
-     * The last three are the {@link CallTimes}, which only a slow call needs as an object.
+     * Records the duration of a finished call, and logs the call if it was slow. The last three
+     * parameters are the components of {@link CallTimes}, which is created only for a slow call.
      *
      * @param waitedNanos how long the call has waited before its work began
      */

@@ -7,8 +7,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 
 /**
- * The memory for the messages of a server stream. A call has at most one. If its client stops
- * reading while others wait, the call ends. For the thread that sends.
+ * Reserves memory in the {@link MemoryBudget} for the unsent messages of a server stream, such as a
+ * snapshot or a streamed range. A call has at most one such object. If its client stops reading
+ * while others wait for memory, the call is ended. For the thread that sends.
  */
 public final class StreamMemory implements AutoCloseable {
     private final Reservation held;
@@ -23,8 +24,8 @@ public final class StreamMemory implements AutoCloseable {
     }
 
     /**
-     * Holds exactly this much, or returns false and keeps what it has. A stream that holds
-     * something passes the calls that wait.
+     * Holds exactly this much, or returns false and keeps what it has. A stream that holds some
+     * memory already goes ahead of the waiting calls.
      */
     public boolean tryReserve(long bytes) {
         held.shrinkTo(bytes);

@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A call with a single request and a single response. Its {@link #reader} receives the request, and
- * its {@link #permit} has all that it holds. Any thread may respond; only the first response
- * counts.
+ * its {@link #permit} keeps track of its turn and its memory. Any thread may respond; only the
+ * first response counts.
  */
 public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
     /** What the calls of a member share. */
@@ -61,7 +61,10 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
     private volatile long readableNanos;
     private volatile long foundNanos;
 
-    /** Set before the method starts, and perhaps again before it proposes the request. */
+    /**
+     * The request, for observers and the log. Set before the method starts, and perhaps again
+     * before it proposes the request.
+     */
     private @Nullable Object request;
 
     /** Whether somebody observed calls when this one began. */
@@ -125,7 +128,8 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
     }
 
     /**
-     * The {@link UnaryScheduler} sees a call again after each wait, and marks here how far it is.
+     * Records that the call has asked for its turn. The {@link UnaryScheduler} sees a call again
+     * after each wait, and must not ask twice.
      */
     public final void asksForTurn() {
         hasAskedForTurn = true;
@@ -163,7 +167,10 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
         request = what;
     }
 
-    /** Observers cannot look the user up afterwards, because the call may invalidate its token. */
+    /**
+     * Records the call's user for the observers. They cannot look the user up afterwards, because
+     * the call may invalidate its own token.
+     */
     public void madeBy(String name) {
         user = name;
     }
@@ -187,7 +194,8 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
     @Override
     public final void closed() {
         if (permit.isSuspended() && isCancelled()) {
-            // Nothing goes on with it, and observers should see who gave up.
+            // The call was cancelled while it waited, so no code will resume it. Failing it here
+            // lets the observers see it.
             waited();
             fail(Status.CANCELLED);
         }

@@ -2,7 +2,10 @@ package dev.plinth.server.clients.call;
 
 import dev.plinth.server.rpc.Call;
 
-/** Holds back the unary calls that run on a pool, while it is not their turn. */
+/**
+ * The scheduler as a {@link UnaryCall} sees it. It holds back the calls that run on a pool, and the
+ * pieces of long responses, until it is their turn.
+ */
 public interface UnaryScheduler {
     /** Lets everything pass. */
     UnaryScheduler OPEN = new UnaryScheduler() {};
@@ -15,7 +18,10 @@ public interface UnaryScheduler {
         return true;
     }
 
-    /** Blocks until a call may read so much more of a long response. Run the result afterwards. */
+    /**
+     * Blocks until a call may read so much more of a long response. Returns an action that ends
+     * this turn, which the caller must run after the read.
+     */
     default Runnable awaitPiece(Call call, long bytes) throws InterruptedException {
         return () -> {};
     }

@@ -21,8 +21,9 @@ import org.jspecify.annotations.Nullable;
  * because the messages that open the window also arrive there. So if the unread responses take too
  * much memory, further calls wait before they create theirs.
  *
- * <p>The long parts of watch streams wait in the same way, but only for each other. A proxy leaves
- * the streams of slow clients unread, on a connection that also carries everyone's calls.
+ * <p>Long watch responses with previous pairs are sent in <i>parts</i>. These wait in the same way,
+ * but only for each other. A proxy leaves the streams of slow clients unread, on a connection that
+ * also carries everyone's calls.
  *
  * <p>A waiting call continues when another call on the connection ends. There always is another
  * one: one with an unread response, or one that was just woken. Counting a response takes a lock

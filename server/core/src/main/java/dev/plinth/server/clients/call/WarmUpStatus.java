@@ -3,9 +3,15 @@ package dev.plinth.server.clients.call;
 import com.google.protobuf.UnknownFieldSet;
 import dev.plinth.api.etcdserverpb.StatusResponse;
 
-/** Says in a status that the member is still warming up. A status without it is of a warm one. */
+/**
+ * Writes and reads the extra field of a {@code StatusResponse} which says that the member is still
+ * warming up its JVM. A status without the field comes from a warm member.
+ */
 public final class WarmUpStatus {
-    /** etcd does not define it, so its clients skip it. {@link OtherStores} has the one before. */
+    /**
+     * The field's number. etcd does not define it, so its clients skip it. {@link OtherStores} uses
+     * 1000.
+     */
     private static final int FIELD = 1001;
 
     private WarmUpStatus() {}

@@ -3,8 +3,8 @@
  * the log of slow calls.
  *
  * <p>Each call has a {@code RequestReader}, which listens to the transport, and a {@code Permit},
- * which has all that the call holds. The reader of a call with one request is a {@code
- * SingleRequest}. If there is also one response, that starts a {@code UnaryCall}.
+ * which keeps track of the call's turn and memory. The reader of a call with one request is a
+ * {@code SingleRequest}. If there is also one response, that starts a {@code UnaryCall}.
  */
 @NullMarked
 package dev.plinth.server.clients.call;

@@ -21,7 +21,8 @@ import java.util.Objects;
 import java.util.concurrent.Executor;
 
 /**
- * A member's lock and election services.
+ * Binds the methods of etcd's gRPC services {@code Lock} and {@code Election} to {@link
+ * LockService} and {@link ElectionService}. Each call runs on a thread that may block.
  *
  * @param own the member's other services
  * @param background runs the calls, which wait for a long time

@@ -18,7 +18,11 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
 
-/** Reads and changes the keys of locks and elections with the permissions of a caller. */
+/**
+ * Reads, changes and watches the keys of locks and elections for one call, with that caller's
+ * permissions. A <i>contender</i> is a client that holds or waits for a lock, or a candidate in an
+ * election. Its <i>place</i> is its key in the queue.
+ */
 final class ContenderStore extends WatchingStore<StatusException> {
     private static final long SESSION_SECONDS = 60;
 
@@ -28,8 +32,8 @@ final class ContenderStore extends WatchingStore<StatusException> {
     }
 
     /**
-     * What a contender knows once it has its place. It keeps this while it waits, so there are no
-     * values of the store in it.
+     * The result of {@link #enter}. A contender keeps it while it waits, so it contains no values
+     * of the store.
      *
      * @param isNew whether the lease had no place before
      * @param hasOtherValue whether it had one, with another value than the one it asked for
@@ -55,12 +59,15 @@ final class ContenderStore extends WatchingStore<StatusException> {
         return own.isCallerGone();
     }
 
-    /** See {@link OwnCalls#keeps}. */
+    /**
+     * Charges a response of the store that the call keeps in memory, in place of the previous
+     * charge. Throws if the quota has no room.
+     */
     void keeps(MessageLite response) throws StatusException {
         own.keeps(response.getSerializedSize());
     }
 
-    /** The same once only a key is left, which the call watches. */
+    /** Replaces that charge by one for a single key, which the call watches. */
     void keepsOnly(ByteString key) throws StatusException {
         own.keeps(key.size());
     }

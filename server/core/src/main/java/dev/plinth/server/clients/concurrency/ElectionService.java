@@ -21,8 +21,8 @@ import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
 
 /**
- * Elections by name. The candidate whose key was created first is the leader, and the key's value
- * is what the leader proclaims.
+ * Implements etcd's gRPC service {@code Election}. The candidate whose key was created first is the
+ * leader, and the key's value is what the leader proclaims.
  */
 final class ElectionService {
     private ElectionService() {}
@@ -52,6 +52,10 @@ final class ElectionService {
         return CampaignResponse.newBuilder().setHeader(entered.header()).setLeader(leader).build();
     }
 
+    /**
+     * Blocks until the candidate is the leader. If its caller goes away first, this withdraws its
+     * key.
+     */
     private static void awaitOffice(
             ContenderStore candidates,
             ContenderQueue<StatusException> queue,
@@ -83,6 +87,10 @@ final class ElectionService {
         return ProclaimResponse.newBuilder().setHeader(leading(response)).build();
     }
 
+    /**
+     * Returns the header of a proclamation, and throws if it failed because the caller is not the
+     * leader.
+     */
     private static ResponseHeader leading(TxnResponse proclaimed) throws StatusException {
         if (!proclaimed.getSucceeded()) {
             throw ContenderStore.unknown("election: not leader");

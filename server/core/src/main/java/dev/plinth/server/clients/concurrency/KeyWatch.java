@@ -12,7 +12,10 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import java.io.IOException;
 
-/** A watcher that is read by the thread that opened it. */
+/**
+ * A watch on this member's own Watch service, with which a lock or an election waits for changes of
+ * keys. Only the thread that opened it reads it.
+ */
 final class KeyWatch implements WatchingStore.Changes<StatusException> {
     private final OwnCalls.Open call;
 

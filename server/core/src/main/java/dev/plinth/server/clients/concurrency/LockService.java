@@ -11,9 +11,10 @@ import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
 
 /**
- * Mutual exclusion by name. The caller whose key was created first has the lock. Calls with the
- * same lease share a key. So locking again succeeds immediately if the first call has the lock, and
- * waits like the first call otherwise. Unlocking deletes the given key, whoever owns it.
+ * Implements etcd's gRPC service {@code Lock}. The caller whose key was created first has the lock.
+ * Calls with the same lease share a key. So locking again succeeds immediately if the first call
+ * has the lock, and waits like the first call otherwise. Unlocking deletes the given key, whoever
+ * owns it.
  */
 final class LockService {
     private LockService() {}

@@ -32,10 +32,16 @@ import org.jspecify.annotations.Nullable;
 final class OwnCalls {
     private static final List<String> FORWARDED = List.of("token", "authorization", "hasleader");
 
-    /** The charge of every contender covers so much. */
+    /**
+     * A kept key or value up to this size needs no charge of its own, because the charge for the
+     * open call covers it.
+     */
     private static final int KEPT_BYTES_FREE = 1 << 10;
 
-    /** A value is in the response of the store, in its decoded form, and in what is being sent. */
+    /**
+     * A kept value is charged this many times: it is in the store's response, in its decoded form,
+     * and in what is being sent.
+     */
     private static final long KEPT_COPIES = 3;
 
     private final LocalServices services;
@@ -97,6 +103,7 @@ final class OwnCalls {
         return outer.isCancelled() || outer.nanosLeft() <= 0;
     }
 
+    /** Makes a unary call, and blocks until its response has arrived. */
     <R> R call(MethodDescriptor<?, R> method, MessageLite request) throws StatusException {
         try (Open open = open(method, request)) {
             open.call.halfClose();
@@ -149,7 +156,8 @@ final class OwnCalls {
                 call.readResponse();
             }
             hasRead = true;
-            // A single response counts only with the call's end, which closing must not overtake.
+            // For a unary method, also wait for the call's end. Otherwise, close() would cancel a
+            // call that has succeeded.
             boolean awaitsEnd = call.method().getType().serverSendsOneMessage();
             while (end == null && (unread == null || awaitsEnd)) {
                 checkCaller();

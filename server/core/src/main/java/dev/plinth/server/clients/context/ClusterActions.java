@@ -6,7 +6,7 @@ import dev.plinth.server.replication.versions.Downgrades;
 import dev.plinth.server.replication.versions.Upgrades;
 
 /**
- * What concerns the whole cluster or needs its leader.
+ * The operations with which the client services reach the whole cluster or its leader.
  *
  * @param members changes the membership and the leader
  * @param leases sends lease requests to the current leader

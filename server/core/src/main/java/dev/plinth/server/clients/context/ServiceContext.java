@@ -10,12 +10,13 @@ import dev.plinth.server.threads.CallThreads;
 import java.util.random.RandomGenerator;
 
 /**
- * Everything that the services need. Created once at start.
+ * Everything that the client services of one store need from the rest of the member. Created once,
+ * when the store starts.
  *
  * @param state this member and its data
  * @param cluster what concerns the whole cluster
  * @param random for jitter
- * @param scheduler what these services get of the process
+ * @param scheduler gives this store's calls their fair share of the process
  */
 public record ServiceContext(
         MemberState state,
@@ -50,7 +51,8 @@ public record ServiceContext(
     }
 
     /**
-     * The same services as a keyspace of a scheduler. Close their {@link #scheduler} at the end.
+     * Returns a copy whose calls go through the process's scheduler, under the name of a keyspace.
+     * Close its {@link #scheduler} when the store stops.
      */
     public ServiceContext sharing(Fairness fairness, String keyspace) {
         CallScheduler opened = fairness.open(keyspace, state, measurements);

@@ -20,7 +20,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A response: the four numbers of the header, followed by the body.
+ * A response of etcd's API that writes itself in protobuf's encoding: the four numbers of the
+ * {@code ResponseHeader}, followed by the body.
  *
  * <pre>
  *  +------+--------+-----------------------------------------------+------+
@@ -143,9 +144,9 @@ public final class EncodedResponse implements EncodableMessage {
     }
 
     /**
-     * The same message for a caller in this process, which reads it later. A body may refer to
-     * pages that are only pinned while it is being sent, so this copies it. Long responses and
-     * events pin none.
+     * Returns this message in a form that a caller in this process can read later. A body may refer
+     * to pages of the store that are only pinned while it is being sent, so this copies it. Paced
+     * responses and watch events pin no pages, and are returned as they are.
      */
     public EncodedResponse kept() throws IOException {
         return isPaced() || body instanceof WatchBody

@@ -28,7 +28,12 @@ public final class FastPathWrite {
      */
     public static final long NEEDS_DECODING = -1;
 
+    /**
+     * The low 40 bits of a summary are the write's charge against the database's quota. The bits
+     * above tell what it contains.
+     */
     private static final long CHARGE = (1L << 40) - 1;
+
     private static final long PUT = 1L << 40;
     private static final long LEASE = 1L << 41;
     private static final long DELETE = 1L << 42;
@@ -140,7 +145,10 @@ public final class FastPathWrite {
                 : NEEDS_DECODING;
     }
 
-    /** A range and a deletion have their key in the same field. */
+    /**
+     * Whether an operation is of the kind {@code field}, and has nothing but a key. A range and a
+     * deletion have their key in the same field.
+     */
     private static boolean hasOnlyKey(byte[] array, int at, int end, int field) {
         return skipFilled(array, at, end, field) == end
                 && skipFilled(array, content(array, at), end, RangeRequest.KEY_FIELD_NUMBER) == end;
@@ -151,6 +159,10 @@ public final class FastPathWrite {
         return skipNumber(array, at, end, field) == at + 2 && array[at + 1] != 0 ? at + 2 : at;
     }
 
+    /**
+     * Skips a varint field. Like the other skip methods, it returns the index after the field, or
+     * {@code at} if the field is not there in its usual encoding.
+     */
     private static int skipNumber(byte[] array, int at, int end, int field) {
         if (at == end || array[at] != field << 3) {
             return at;
@@ -183,7 +195,10 @@ public final class FastPathWrite {
         return varintEnd(array, at + 1, array.length);
     }
 
-    /** -1 if the number does not end before {@code end}, or is longer than it has to be. */
+    /**
+     * The index after a varint; -1 if it does not end before {@code end}, or is longer than it has
+     * to be.
+     */
     private static int varintEnd(byte[] array, int start, int end) {
         for (int at = start; at < end; at++) {
             if (array[at] >= 0) {

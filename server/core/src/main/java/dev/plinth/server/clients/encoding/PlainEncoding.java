@@ -20,7 +20,8 @@ public final class PlainEncoding {
     private PlainEncoding() {}
 
     /**
-     * Whether the bytes that a message was decoded from are sure to be usual.
+     * Whether a request had a plain encoding, which every member decodes alike. If not, it must be
+     * encoded again before it enters the log.
      *
      * @param message the message, without unknown fields
      * @param length how many bytes there were

@@ -33,7 +33,7 @@ public final class RequestDecoder<Q> {
     }
 
     /**
-     * The message shares the array, which must not change.
+     * Decodes a request. The message shares the array, which must not change.
      *
      * @throws StatusRuntimeException if it is malformed
      */

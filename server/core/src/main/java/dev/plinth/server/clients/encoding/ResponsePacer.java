@@ -13,7 +13,10 @@ public interface ResponsePacer {
      */
     boolean awaitRoom() throws InterruptedException;
 
-    /** Waits until it is this response's turn to read so many bytes. Run the result afterwards. */
+    /**
+     * Waits until it is this response's turn to read so many bytes. Returns an action that ends
+     * this turn, which the caller must run after the read.
+     */
     default Runnable awaitTurn(long bytes) throws InterruptedException {
         return () -> {};
     }

@@ -6,8 +6,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The events that go into one response with their previous pairs, measured before any is copied.
- * Measuring costs one lookup for each.
+ * A run of a watcher's events that go into one response together with their previous key-value
+ * pairs ({@code prev_kv}). Its size is measured before any pair is copied, so that its memory can
+ * be reserved first. Measuring costs one lookup for each event.
  *
  * @param from index of the first event
  * @param to index after the last one
@@ -41,7 +42,10 @@ public record WatchPart(int from, int to, long bytes) {
         return new WatchPart(from, to, bytes);
     }
 
-    /** What sending takes. Several events are copied once more, into the connection's buffers. */
+    /**
+     * The memory that sending this part takes. Several events count twice, because they are copied
+     * once more, into the connection's buffers.
+     */
     public long memoryBytes() {
         return to - from == 1 ? bytes : 2 * bytes;
     }

@@ -12,9 +12,10 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes the calls of one store, the main one or a keyspace, through the process's {@link Fairness}.
- * Any thread. A method whose name ends in {@code OrWait} returns true if the call may go on now.
- * Otherwise, it has refused the call, or resumes it later. The defaults let everything pass.
+ * The interface through which the services of one store, the main one or a keyspace, use the
+ * process's fair scheduler and rate limits ({@link Fairness}). Any thread. A method whose name ends
+ * in {@code OrWait} returns true if the call may go on now. Otherwise, it has refused the call, or
+ * resumes it later. The defaults let everything pass.
  */
 public interface CallScheduler extends UnaryScheduler, AutoCloseable {
     /** For services that are not scheduled. */
@@ -25,25 +26,28 @@ public interface CallScheduler extends UnaryScheduler, AutoCloseable {
         throw new IllegalStateException("these services have no scheduler");
     }
 
-    /** Whether somebody could suffer from a flood now, so that calls may have to wait. */
+    /** Whether the load of some clients could delay others now, so that calls may have to wait. */
     default boolean isContended() {
         return false;
     }
 
     /**
-     * Who makes a call; null if calls are not scheduled. It may check a token, so do not ask within
-     * a turn of the raft or apply loop.
+     * The flow of a call's connection and user; null if calls are not scheduled. It may check a
+     * token, so do not ask within a turn of the raft or apply loop.
      */
     default @Nullable Flow flowOf(Call call) {
         return null;
     }
 
-    /** Counts work that the event loop does itself. Now and again, that takes a turn. */
+    /**
+     * Counts a short call, which the event loop serves itself. Only the call that fills its
+     * connection's batch has to take a turn; see {@link ShortCallBatch}.
+     */
     default boolean admitShortOrWait(Permit permit, Flow flow, long cost, boolean isExempt) {
         return true;
     }
 
-    /** The same for a request on a stream. */
+    /** Counts a short request on a stream in the same way, after looking up its flow. */
     default boolean admitShortOrWait(Permit permit, long cost, boolean isExempt) {
         Flow flow = flowOf(permit.call());
         return flow == null || admitShortOrWait(permit, flow, cost, isExempt);
@@ -64,7 +68,12 @@ public interface CallScheduler extends UnaryScheduler, AutoCloseable {
         return true;
     }
 
-    /** The same for a thread that may block. Returns what counts the bytes of the responses. */
+    /**
+     * Counts a request against its rate limits, and blocks until it may go on. Returns a function
+     * to which the caller passes the size of the responses.
+     *
+     * @throws RefusedException if the wait would be too long
+     */
     default LongConsumer awaitLimits(Call call, Message request)
             throws RefusedException, InterruptedException {
         return _ -> {};

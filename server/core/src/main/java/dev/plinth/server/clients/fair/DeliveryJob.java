@@ -9,8 +9,9 @@ import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A watch stream's way to the threads that send events, for one task at a time. The task must not
- * wait for its client, and must {@link #endTurn} before the next one is added.
+ * Runs the sending task of one watch stream on the delivery pool, once the scheduler gives the
+ * stream a turn. It handles one task at a time. The task must not wait for its client, and must
+ * {@link #endTurn} before the next one is added.
  */
 public final class DeliveryJob extends Job {
     private final Executor pool;
@@ -48,7 +49,8 @@ public final class DeliveryJob extends Job {
         try {
             pool.execute(task);
         } catch (RejectedExecutionException _) {
-            // The keyspace is stopping. That ends its streams, and writes its jobs off.
+            // The keyspace is stopping. That ends its streams, and removes its jobs from the
+            // scheduler.
         }
     }
 

@@ -26,7 +26,10 @@ import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** The share of one store in a {@link Fairness}. */
+/**
+ * The {@link CallScheduler} of one store. It finds the flow of each call, applies the store's rate
+ * limits, and asks the process's scheduler in {@link Fairness} for turns.
+ */
 final class FairCallScheduler implements CallScheduler {
     /** A call that would have to wait longer for its rate limit is refused. */
     private static final long DELAY_NANOS_MAX = 1_000_000_000;
@@ -68,6 +71,9 @@ final class FairCallScheduler implements CallScheduler {
         return isOn ? find(call) : null;
     }
 
+    /**
+     * Returns the flow of a call's connection and user, from the connection's cache if possible.
+     */
     private Flow find(Call call) {
         Client client = Client.of(call);
         String token = auth.isEnabled() ? Callers.token(call.headers()) : null;
@@ -83,7 +89,8 @@ final class FairCallScheduler implements CallScheduler {
                 keyspace.connection(
                         user.isEmpty() ? origin.certificate() : user,
                         isUnix ? client.flowCache() : origin);
-        // This member may get to know the token later.
+        // The flow of an unknown token is not cached, because this member may get to know the token
+        // later.
         if (token == null || !user.isEmpty()) {
             client.flowCache().remember(token, flow);
         }
@@ -95,6 +102,7 @@ final class FairCallScheduler implements CallScheduler {
         return counted(permit.takeTurnOrWait(flow, resource, cost, /* isExempt= */ false));
     }
 
+    /** Counts a call that may not go on at once in the metrics, and returns its argument. */
     private boolean counted(boolean passes) {
         if (!passes) {
             fairness.queued.increment();
@@ -182,6 +190,7 @@ final class FairCallScheduler implements CallScheduler {
         return nanos;
     }
 
+    /** Suspends a call for its rate limit, and resumes it after this time. */
     private void delay(Permit permit, long nanos, long heldBytes) {
         String user = find(permit.call()).user();
         permit.giveUpTurn();

@@ -22,7 +22,10 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.DoubleSupplier;
 
-/** The one scheduler of a process, its rate limits and its metrics. Any thread. */
+/**
+ * Owns the one {@link Scheduler} of a process, with the rate limits and their metrics. Each store
+ * gets its {@link CallScheduler} from {@link #open}. Any thread.
+ */
 public final class Fairness {
     /** The name of the cluster's ordinary store. */
     public static final String MAIN = "main";
@@ -97,7 +100,7 @@ public final class Fairness {
         }
     }
 
-    /** Gives a keyspace its share, until that is closed. */
+    /** Adds a store to the scheduler. It has its share until the result is closed. */
     public CallScheduler open(String name, MemberState state, Measurements measurements) {
         RemoteWriteCounter others = measurements.recorder().othersWrites();
         others.countBeside(state.member().nextRequestId());

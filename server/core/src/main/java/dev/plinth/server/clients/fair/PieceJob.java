@@ -12,7 +12,7 @@ import java.util.concurrent.CountDownLatch;
 final class PieceJob extends Job {
     private final CountDownLatch turn = new CountDownLatch(1);
 
-    /** Blocks until it is this part's turn. Returns what ends that. */
+    /** Blocks until it is this part's turn. Returns an action that ends the turn. */
     Runnable await(Flow flow, long cost) throws InterruptedException {
         if (requestTurn(flow, Resource.READS, cost, /* isExempt= */ false) == Outcome.QUEUED) {
             try {

@@ -28,16 +28,23 @@ import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** What the keys of a request mean for its rate limits. A range counts with its first key. */
+/**
+ * Looks at the keys of a request to decide which rate limits apply to it. Health checks and
+ * compactions are exempt, and a limit for a prefix concerns the requests with a key below that
+ * prefix. A range counts with its first key.
+ */
 public final class RequestKeys {
     static final int EXEMPT_BYTES_MAX = ExemptRequests.BYTES_MAX;
 
-    /** What etcd's tools read as a health check. An API server puts its prefix in front. */
+    /**
+     * The key that etcd's tools read as a health check. Kubernetes' API server puts its prefix in
+     * front.
+     */
     private static final ByteString HEALTH = ByteString.copyFromUtf8("health");
 
     private static final ByteString BELOW_HEALTH = ByteString.copyFromUtf8("/health");
 
-    /** API servers agree on a compaction through this key. */
+    /** The key through which Kubernetes' API servers agree on a compaction. */
     private static final ByteString COMPACTION = ByteString.copyFromUtf8("compact_rev_key");
 
     private static final Map<String, ExemptRequests> EXEMPT =
@@ -69,7 +76,7 @@ public final class RequestKeys {
                 && !hasKey(request, (key, end) -> !key.equals(COMPACTION) || !end.isEmpty());
     }
 
-    /** Returns null for a method that has no such requests. */
+    /** Returns the test for a method's exempt requests; null if the method has none. */
     public static @Nullable ExemptRequests exemptOf(MethodDescriptor<?, ?> method) {
         return EXEMPT.get(method.getFullMethodName());
     }
@@ -88,7 +95,10 @@ public final class RequestKeys {
                 });
     }
 
-    /** A caller without the permission must not use up the limit of those who have it. */
+    /**
+     * Whether a request has a key with this prefix, and its caller has the permissions for the
+     * request. A caller without them must not use up the limit of those who have them.
+     */
     boolean mayUseKeyBelow(Call call, Message request, String prefix) {
         ByteString start = ByteString.copyFromUtf8(prefix);
         if (!hasKey(request, (key, _) -> key.startsWith(start))) {
@@ -126,6 +136,8 @@ public final class RequestKeys {
     }
 
     /**
+     * Whether any key of a request passes a test.
+     *
      * @param isWanted gets each key with the end of its range
      */
     private static boolean hasKey(Message request, BiPredicate<ByteString, ByteString> isWanted) {

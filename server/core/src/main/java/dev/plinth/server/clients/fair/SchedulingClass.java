@@ -4,7 +4,10 @@ import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Resource;
 import io.grpc.MethodDescriptor;
 
-/** How a unary method other than those for keys is scheduled. */
+/**
+ * How the unary methods other than ranges, puts, deletions and transactions are scheduled: on which
+ * resource, and at which cost.
+ */
 enum SchedulingClass {
     LEASE_CHANGE(Resource.WRITES, Costs.CALL, /* isLimited= */ true, /* isExempt= */ false),
 
@@ -25,7 +28,11 @@ enum SchedulingClass {
 
     final Resource resource;
     final long cost;
+
+    /** Whether the rate limits of {@code --client-limits} apply. */
     final boolean isLimited;
+
+    /** Whether the calls skip the scheduler's queue, which a few of each user may do at a time. */
     final boolean isExempt;
 
     SchedulingClass(Resource resource, long cost, boolean isLimited, boolean isExempt) {

@@ -9,9 +9,11 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The job for a few dozen short calls, which the last of them waits for. Such calls are over before
- * their event loop reads the next ones, so they queue unseen in the sockets. A batch runs until the
- * loop has been through all of its sockets, and so makes that queue visible.
+ * One scheduler job that stands for a few dozen short calls of a connection, such as gets of single
+ * keys. Only the last of those calls waits for it. A short call is over before its event loop reads
+ * the next one, so a backlog of them waits in the sockets, where the scheduler cannot see it. This
+ * job therefore runs until the loop has been through all of its sockets, and its duration shows
+ * that backlog.
  */
 final class ShortCallBatch extends Job implements Runnable {
     private final Permit permit;
@@ -20,7 +22,11 @@ final class ShortCallBatch extends Job implements Runnable {
         this.permit = permit;
     }
 
-    /** Returns false if the call waits. Refusing it would cost as much as serving it. */
+    /**
+     * Asks for the batch's turn, and returns false if the call has to wait. If the scheduler
+     * refuses the job, the call goes on anyway, because refusing it would cost as much as serving
+     * it.
+     */
     boolean startOrWait(Flow flow, long cost, boolean isExempt) {
         permit.pin();
         Outcome outcome = requestTurn(flow, Resource.SOCKETS, cost, isExempt);
@@ -35,6 +41,7 @@ final class ShortCallBatch extends Job implements Runnable {
         return outcome != Outcome.QUEUED;
     }
 
+    /** Ends the turn once the event loop has served its sockets. */
     private void endTurnAfterRound() {
         try {
             if (permit.call().loop() instanceof ScheduledExecutorService loop) {

@@ -14,15 +14,19 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory for a body with a single request. Like a request over gRPC, it waits for its turn and
- * then for that memory, after its first bytes. Of a stream of requests, only the document that is
- * still arriving counts, and never waits. Belongs to the connection's event loop.
+ * Charges the body of one HTTP request of the JSON gateway to the {@link MemoryBudget}. A body with
+ * a single request is treated like a request over gRPC: after its first bytes, it waits for its
+ * turn and then for its memory. In a stream of requests, only the document that is still arriving
+ * is charged, and it never waits. Belongs to the connection's event loop.
  */
 final class BodyMemory {
-    /** The text, and later the decoded request beside it. */
+    /** A body is charged twice: for its text, and for the decoded request beside it. */
     private static final int COPIES = 2;
 
-    /** A body without a length costs nothing up to this size, and then as much as the longest. */
+    /**
+     * A body without a declared length is not charged up to this size. Beyond that, it is charged
+     * like the longest allowed body, but at most an eighth of the budget.
+     */
     private static final int UNDECLARED_BYTES_FREE = 16 << 10;
 
     /** The length with which such a body takes its turn. */
@@ -65,14 +69,20 @@ final class BodyMemory {
         }
     }
 
-    /** The call of the body. All methods run on the event loop. */
+    /**
+     * The callbacks of the gateway call to which the body belongs. All methods run on the event
+     * loop.
+     */
     interface Owner {
         /** Returns false if it has been refused or waits. {@code next} runs after a wait. */
         boolean takeEarlyTurnOrWait(int bytes, Runnable next);
 
         void giveUpTurn();
 
-        /** The wait is over. Like the next method, this never runs within another call. */
+        /**
+         * The body has its turn and its memory after a wait. This and {@link #refused} run as tasks
+         * of their own, never within a method of {@code BodyMemory}.
+         */
         void admitted();
 
         void refused(Status status);
@@ -111,7 +121,7 @@ final class BodyMemory {
         }
     }
 
-    /** The same for the buffer of a web socket's frame. */
+    /** Charges the buffer of a web socket's incomplete frame, in place of the last amount. */
     void keepsFrame(int bytes, Owner owner) {
         if (frame != null) {
             frame.end();
@@ -190,7 +200,10 @@ final class BodyMemory {
         }
     }
 
-    /** A refused request waits for its error, so that it cannot be carried out before. */
+    /**
+     * Whether the body waits for its turn or its memory. This stays true after a refusal, so that
+     * the request cannot be carried out before its error is sent.
+     */
     boolean isWaiting() {
         return isWaiting || isRefused;
     }

@@ -24,7 +24,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes an HTTP request as a call to a service.
+ * Executes one HTTP request of the JSON gateway as a call to a gRPC service.
  *
  * <p>For a method with a single request, this is the first JSON document in the body, and an empty
  * body means an empty request. For a method with a stream of requests, each document is a request.
@@ -60,7 +60,11 @@ final class GatewayCall implements Exchange {
     private final BodyMemory body;
     private final BodyMemory.Owner bodyOwner = new BodyOwner();
 
-    /** Whether a long body waits for its turn. Other services may refuse a call at its start. */
+    /**
+     * Whether a long body waits for its turn before it is read, which starts the call early. Only
+     * the unary methods of the KV service do that, because other services may refuse a call at its
+     * start.
+     */
     private final boolean takesTurn;
 
     private final ClientPolicy policy;
@@ -85,6 +89,7 @@ final class GatewayCall implements Exchange {
     /** Whether the body ended while the request waited for its turn or for memory. */
     private boolean isEndBehind;
 
+    /** Whether the exchange has ended, so that nothing more is read or sent. */
     private boolean over;
 
     GatewayCall(
@@ -321,7 +326,10 @@ final class GatewayCall implements Exchange {
         }
     }
 
-    /** The connection may keep this object for long, so it must hold nothing of the request. */
+    /**
+     * Marks the exchange as ended, and drops the request's data, because the connection may keep
+     * this object for long.
+     */
     private void setOver() {
         over = true;
         splitter.discard();
@@ -367,7 +375,10 @@ final class GatewayCall implements Exchange {
         }
     }
 
-    /** Clients such as OpenStack's etcd3gw parse each chunk alone, so a document must be one. */
+    /**
+     * Announces the size of a document, and then writes it in pieces, so that it is sent as one
+     * HTTP chunk. Clients such as OpenStack's etcd3gw parse each chunk alone.
+     */
     private void writeAnnounced(byte[] encoded, Consumer<byte[]> pieces) throws IOException {
         long size = json.size(encoded);
         loop.execute(() -> {

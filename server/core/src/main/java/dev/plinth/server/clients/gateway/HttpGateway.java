@@ -49,7 +49,11 @@ import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Decides how to handle an HTTP request on the client port. */
+/**
+ * Routes each HTTP request on the client port: to a {@link GatewayCall} for the JSON API below
+ * {@code /v3/}, to the console and debug pages, or to the endpoints for health and metrics. It also
+ * checks the {@code Host} header, and adds the headers for CORS.
+ */
 public final class HttpGateway implements DispatchedHttp {
     private static final String JSON = "application/json";
     private static final String METADATA_PREFIX = "grpc-metadata-";
@@ -60,7 +64,10 @@ public final class HttpGateway implements DispatchedHttp {
     static final int REQUESTS_PER_ROUND = 8;
     private static final long NANOS_PER_EXTRA = 500_000;
 
-    /** These have a line of their own, so that they never wait behind a flood of other requests. */
+    /**
+     * Health checks, lease renewals and compactions. They have a queue of their own, so that they
+     * never wait behind a flood of other requests.
+     */
     private static final Pattern VITAL_PATH =
             Pattern.compile("/(health|livez|readyz|v3(beta)?/(lease/keepalive|kv/compaction))");
 
@@ -198,8 +205,8 @@ public final class HttpGateway implements DispatchedHttp {
     }
 
     /**
-     * Gateway clients authenticate with a token, so a name in their certificate would be
-     * misleading.
+     * Whether a client's certificate would name a user. The gateway refuses such a client, as etcd
+     * does: its clients authenticate with a token, so the name would be misleading.
      */
     private boolean namesUser(RemoteIdentity identity) {
         return options.certificatesNameUsers()

@@ -10,8 +10,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A request that a pool parses. On the event loop, a flood of these would queue up in the sockets.
- * The scheduler would not see it there, and all other connections would wait behind it.
+ * Parses a long JSON request of the gateway on a thread pool. If the event loop parsed them, a
+ * flood of such requests would queue up in the sockets. The scheduler would not see it there, and
+ * all other connections would wait behind it.
  */
 final class LongDocument {
     private static final Status FAULT = Status.INTERNAL.withDescription("cannot read the request");
@@ -39,7 +40,10 @@ final class LongDocument {
         }
     }
 
-    /** A call that has ended no longer pays for its text, so the pool's queue must not keep it. */
+    /**
+     * Drops the text. Call this when the call ends: its memory is then no longer charged, so the
+     * pool's queue must not keep the text.
+     */
     void drop() {
         text = null;
     }

@@ -2,7 +2,11 @@ package dev.plinth.server.clients.http;
 
 import io.netty.buffer.ByteBuf;
 
-/** Receives an HTTP request. Called on the connection's event loop. */
+/**
+ * Receives the body and the events of one HTTP request, over HTTP/1.1, HTTP/2 or a web socket. A
+ * dispatcher returns one for each request, and the response goes to an {@link HttpResponder}.
+ * Called on the connection's event loop.
+ */
 public interface Exchange {
     /** A part of the body. Only valid during the call. */
     void content(ByteBuf bytes);
@@ -37,6 +41,7 @@ public interface Exchange {
         return false;
     }
 
+    /** The body is complete. */
     void end();
 
     /** The connection accepts more of the response. */

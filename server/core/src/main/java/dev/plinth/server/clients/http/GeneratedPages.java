@@ -10,7 +10,10 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Pages at fixed paths. Each request creates the page again. */
+/**
+ * Serves a fixed set of HTTP paths. For each request, it calls the path's function on a background
+ * thread to create the page.
+ */
 public final class GeneratedPages implements DispatchedHttp {
     /** A page. */
     public record Page(int status, String contentType, String text) {}

@@ -61,16 +61,23 @@ final class Http1Response implements HttpResponder {
         return keepsAlive;
     }
 
-    /** No request may follow. The client learns of it, unless the response has begun. */
+    /**
+     * Allows no further request on the connection. The response's headers say so, unless they have
+     * been sent.
+     */
     void endKeepAlive() {
         keepsAlive = false;
     }
 
-    /** Closing immediately would lose data that the client has not received yet. */
+    /**
+     * Closes the connection after the last write. Closing immediately would lose data that the
+     * client has not received yet.
+     */
     void closeWhenSent() {
         lastWrite.addListener(ChannelFutureListener.CLOSE);
     }
 
+    /** Sends "100 Continue" to a client that waits for it before it sends the body. */
     void invitesBody() {
         send(ResponseHead.bytes("HTTP/1.1 100 Continue\r\n\r\n"));
     }
@@ -105,6 +112,10 @@ final class Http1Response implements HttpResponder {
         });
     }
 
+    /**
+     * Encodes the status line and the headers. {@code Connection} is set only if it differs from
+     * the version's default, which is to close in HTTP/1.0 and to keep alive in HTTP/1.1.
+     */
     private ByteBuf head(HttpResponseStatus status) {
         if (isOld == keepsAlive) {
             headers.set("Connection", keepsAlive ? "keep-alive" : "close");

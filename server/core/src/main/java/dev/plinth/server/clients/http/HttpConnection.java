@@ -35,8 +35,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An HTTP/1.1 connection. It handles one request after another, and only looks at the next one
- * after responding to the previous one.
+ * Serves an HTTP/1.1 connection, as its last handler. It handles one request after another, and
+ * only looks at the next one after responding to the previous one.
  *
  * <p>It reads one message at a time. So if a client sends several requests at once, sends too fast
  * or does not read its responses, it is slowed down by its socket. Apart from that, there is always
@@ -72,14 +72,20 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         }
     }
 
-    /** If a connection has one, it may refuse each request, which ends the connection. */
+    /**
+     * An optional test for each request of a connection. If it returns true, the request gets the
+     * status 421, and the connection ends.
+     */
     public static final AttributeKey<Predicate<HttpRequest>> IS_MISDIRECTED =
             AttributeKey.valueOf("isMisdirected");
 
     /** How long a client may pause in the middle of a body, unless it is a stream of requests. */
     static final long BODY_PAUSE_SECONDS = 60;
 
-    /** The messages that wait come from about one read, and keep its buffer or its text. */
+    /**
+     * The memory that is assumed for the text of the waiting messages. They come from about one
+     * read, and keep its buffer or a copy of it.
+     */
     private static final int READ_BYTES = 16 << 10;
 
     /** A client that has been silent for this long is unlikely to have a request on its way. */
@@ -96,7 +102,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     /** Received messages that cannot be handled yet. */
     private final ArrayDeque<Object> ahead = new ArrayDeque<>();
 
-    /** Their memory, without their text. */
+    /** The estimated memory of the messages in {@link #ahead}, without their text. */
     private long aheadWeight;
 
     private @Nullable Exchange exchange;
@@ -125,7 +131,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     /** True after the client has closed its half of the connection. */
     private boolean hasInputEnded;
 
-    /** For the next request. */
+    /** Whether the next request has asked the dispatcher for its turn, and has got it. */
     private Turn turn = Turn.NOT_ASKED;
 
     private @Nullable Future<?> bodyDeadline;
@@ -295,9 +301,10 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     }
 
     /**
-     * A probe through {@code nc} or {@code socat} closes its half after the request, and still
-     * waits for the response. That looks like a client that has gone, so a call of the API, which
-     * may wait for a lock, is cancelled as in etcd.
+     * Decides what happens after the client has closed its half of the connection. A probe through
+     * {@code nc} or {@code socat} does that after its request, and still gets the response. But it
+     * looks just like a client that has gone, so a call of the JSON API, which may wait for a lock,
+     * is cancelled as in etcd.
      */
     private void closeIfAbandoned(ChannelHandlerContext ctx) {
         Exchange current = exchange;

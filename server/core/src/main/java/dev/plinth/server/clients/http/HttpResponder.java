@@ -40,8 +40,8 @@ public interface HttpResponder {
     boolean isWritable();
 
     /**
-     * From now on, {@link #isWritable} is false while this response alone keeps more than a trifle
-     * in memory that its connection does not count.
+     * Makes {@link #isWritable} false from now on whenever more than a little of this response is
+     * unsent. This does nothing if the connection's own limit counts that memory.
      */
     default void keepQueueShort() {}
 

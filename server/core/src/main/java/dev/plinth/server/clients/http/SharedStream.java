@@ -31,7 +31,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A plain HTTP request and its response, on an HTTP/2 connection that gRPC also uses.
+ * Serves one plain HTTP request on an HTTP/2 stream, whose connection gRPC calls may share. It
+ * passes the body to the request's {@link Exchange}, and writes the response.
  *
  * <p>If the request does not accept the body fast enough, HTTP/2's flow control stops the client.
  * If the client does not read the response, {@link #isWritable} returns false. All state belongs to
@@ -98,8 +99,9 @@ final class SharedStream implements HttpResponder, StreamListener {
     }
 
     /**
-     * The exception resets only this stream. Any other one would close the connection, with all
-     * gRPC calls on it.
+     * Converts the headers to Netty's form of a request. If they are malformed, it throws an error
+     * that resets only this stream. Any other exception would close the connection, with all gRPC
+     * calls on it.
      */
     private static HttpRequest request(int streamId, RequestHead head) throws Http2Exception {
         try {
@@ -190,8 +192,9 @@ final class SharedStream implements HttpResponder, StreamListener {
     }
 
     /**
-     * A request that waits for memory closes only its own window. If it kept a part of the
-     * connection's, the requests that it waits for might never arrive.
+     * Closes this stream's window while the exchange waits for memory, and widens it otherwise. The
+     * connection's window stays open. If a waiting request kept a part of that, the requests that
+     * it waits for might never arrive.
      */
     private void followWait() {
         boolean wasHeld = isHeld;

@@ -39,7 +39,10 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     /** The first byte of a text message's only frame. */
     private static final int WHOLE_TEXT = 0x81;
 
-    /** The second byte of a frame, if two bytes with the length follow. One more says eight. */
+    /**
+     * As the second byte of a frame, this value says that a length of two bytes follows. The next
+     * value says that one of eight bytes follows.
+     */
     private static final int SHORT_LENGTH = 126;
 
     /** Buffers up to this size are those of ordinary reads, which every connection has. */
@@ -51,13 +54,19 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
             super(true, false, bytesMax);
         }
 
-        /** A single byte of the next frame keeps the whole buffer of the last one. */
+        /**
+         * The capacity of the decoder's buffer if it is unusually large; otherwise 0. A single byte
+         * of the next frame keeps the whole buffer of the last one.
+         */
         int longBufferBytes() {
             int bytes = internalBuffer().capacity();
             return bytes > USUAL_BUFFER_BYTES ? bytes : 0;
         }
 
-        /** The call is not charged for a buffer that is not long. */
+        /**
+         * The capacity of the decoder's buffer if it has the usual size; otherwise 0. It counts
+         * toward the connection's memory, and not the call's.
+         */
         int shortBufferBytes() {
             return internalBuffer().capacity() - longBufferBytes();
         }
@@ -70,7 +79,10 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     private @Nullable ChannelHandlerContext context;
     private @Nullable Exchange exchange;
 
-    /** The response may continue after this. */
+    /**
+     * Whether the exchange was told that the request has ended. The response may continue after
+     * that.
+     */
     private boolean hasRequestEnded;
 
     /** Nothing may be sent any more. */
@@ -235,7 +247,8 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     }
 
     /**
-     * Nobody pays for it after the call, and a client that does not read could keep it for ever.
+     * Closes the connection if the call is over and a long frame is still buffered. No call is
+     * charged for that buffer any more, and a client that does not read could keep it for ever.
      */
     private void dropLongFrame() {
         if (isOver && frames.longBufferBytes() > 0) {

@@ -7,9 +7,10 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The bytes of a document that is still arriving. Only its latest part is on the heap. A long
- * request may wait for its turn, and would move to the old generation meanwhile. A flood of them
- * would then stop all keyspaces with full collections. Not thread-safe.
+ * Collects the bytes of a JSON document that is still arriving, for {@link JsonSplitter}. Only its
+ * latest 4 KiB are on the heap, and the rest is in Netty's buffers. A long request may wait for its
+ * turn, and would move to the garbage collector's old generation meanwhile. A flood of such
+ * requests would then stop all keyspaces with full collections. Not thread-safe.
  */
 final class DocumentBuffer {
     private static final int PART_BYTES = JsonSplitter.SMALL_BYTES;

@@ -15,8 +15,9 @@ import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a request in the forms that clients usually write, straight from its bytes. Protobuf's
- * library builds a tree of strings first, which takes several times the time and the memory.
+ * Converts a JSON request of the gateway to a protobuf message, straight from its bytes, if it has
+ * one of the forms that clients usually write. Protobuf's library builds a tree of strings first,
+ * which takes several times the time and the memory.
  *
  * <p>It reports no errors, but gives up on them and on rare forms such as {@code 1e3}. So the
  * library alone decides what is valid, and words the messages.
@@ -30,7 +31,7 @@ final class FastRequestReader {
     /** Enough for 64 bits. The library refuses some longer numbers even in unknown fields. */
     private static final int INTEGER_CHARS_MAX = 20;
 
-    /** Has no stack trace, because nobody sees it. */
+    /** Thrown to give up on a document. It has no stack trace, because nobody sees it. */
     private static final class UnusualException extends Exception {
         private static final long serialVersionUID = 1;
 
@@ -51,7 +52,8 @@ final class FastRequestReader {
     }
 
     /**
-     * Returns null if it gives up.
+     * Reads a document as a message of the prototype's type. Returns null if it gives up, so that
+     * protobuf's parser must read it.
      *
      * @param document from a {@link JsonSplitter}, which has checked all syntax but that of numbers
      */
@@ -226,7 +228,7 @@ final class FastRequestReader {
         at += json[at] == 'f' ? "false".length() : "true".length();
     }
 
-    /** Returns the index after its first quote. */
+    /** Moves past a string, and returns the index after its opening quote. */
     private int skipString() throws UnusualException {
         require(takes('"'));
         int from = at;
@@ -258,6 +260,10 @@ final class FastRequestReader {
         return json[at] == '}' || json[at] == ']';
     }
 
+    /**
+     * Skips whitespace, and consumes the next character if it is the expected one. Returns whether
+     * it was.
+     */
     private boolean takes(char expected) {
         boolean isThere = peek() == expected;
         if (isThere) {
@@ -266,7 +272,7 @@ final class FastRequestReader {
         return isThere;
     }
 
-    /** Skips whitespace. */
+    /** Skips whitespace, and returns the next byte without consuming it. */
     private byte peek() {
         while (json[at] <= ' ') {
             at++;

@@ -12,9 +12,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Rejects what etcd rejects, but the JSON parser accepts: a field that appears twice, as it is
- * unclear which one is meant, and text, bytes or a boolean in another form, which would become
- * something else. Unknown fields may contain anything.
+ * Rejects JSON requests that etcd rejects, but protobuf's Java parser accepts. These have a field
+ * twice, so that it is unclear which value is meant. Or they have a string, bytes or a boolean as
+ * another JSON type, which the parser would convert. Unknown fields may contain anything.
  */
 final class JsonDuplicates {
     private JsonDuplicates() {}

@@ -25,7 +25,7 @@ public final class JsonMapping {
     }
 
     /**
-     * The same, with a choice of the rules.
+     * Parses such a document, optionally by the more lenient rules of etcd 3.5.
      *
      * @param isLenient whether to take what only etcd 3.5 takes; only asked for unusual requests
      */

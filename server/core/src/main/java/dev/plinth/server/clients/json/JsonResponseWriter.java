@@ -138,7 +138,10 @@ final class JsonResponseWriter extends OutputStream {
         }
     }
 
-    /** Writes as much as possible. Returns the number of bytes written. */
+    /**
+     * Converts as much of the input as possible. Returns how many of its bytes were consumed, as
+     * the three methods below do.
+     */
     private int take(byte[] bytes, int offset, int length) throws IOException {
         int taken = 0;
         int step;

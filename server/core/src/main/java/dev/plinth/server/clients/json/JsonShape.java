@@ -10,8 +10,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The structure of a message type, in its encoded form and in JSON: its fields by number.
- * Immutable; created once per type.
+ * A table of the fields of one protobuf message type, by number, with their JSON names already
+ * encoded. {@link JsonResponseWriter} uses it to convert encoded responses. Immutable; created once
+ * per type.
  */
 public final class JsonShape {
     private final Field[] fields;
@@ -44,7 +45,7 @@ public final class JsonShape {
         }
     }
 
-    /** The structures used so far. Any thread. */
+    /** A cache with the shape of each message type that was used so far. Any thread. */
     public static final class Shapes {
         private final Map<Descriptor, JsonShape> known = new ConcurrentHashMap<>();
 

@@ -49,7 +49,11 @@ public final class JsonSplitter {
     private int literalAt;
     private boolean tooLarge;
     private boolean hasCompleted;
+
+    /** Whether a complete document is passed on only at {@link #end}; see {@link #feedFirst}. */
     private boolean keepsUntilEnd;
+
+    /** Whether a complete document is waiting for that. */
     private boolean isKept;
 
     public JsonSplitter(int documentBytesMax, long valuesMax, Consumer<byte[]> documents) {

@@ -25,7 +25,11 @@ final class JsonStringScanner {
         return at;
     }
 
-    /** A byte that is less than what is subtracted from it borrows, which sets its highest bit. */
+    /**
+     * Whether eight bytes contain no quote, backslash or control character. The XOR turns the
+     * wanted character into 0. A byte that is less than what is subtracted from it borrows, which
+     * sets its highest bit.
+     */
     private static boolean isPlain(long word) {
         long quotes = (word ^ (EACH_BYTE * '"')) - EACH_BYTE;
         long backslashes = (word ^ (EACH_BYTE * '\\')) - EACH_BYTE;

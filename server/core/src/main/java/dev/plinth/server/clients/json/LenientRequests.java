@@ -12,10 +12,10 @@ import com.google.protobuf.Descriptors.OneofDescriptor;
 import java.util.Base64;
 
 /**
- * Rewrites what only etcd 3.5 accepts into the usual form. Of a field that appears twice, it takes
- * the last value, and the one with the name in lowerCamelCase. Of several alternatives of a {@code
- * oneof}, it takes the last one in the schema. Bytes may be an array of numbers, and {@code null}
- * stands for an empty request or an empty element.
+ * Rewrites a JSON request that only the gateway of etcd 3.5 accepts into the usual form. Of a field
+ * that appears twice, it takes the last value, and the one with the name in lowerCamelCase. Of
+ * several alternatives of a {@code oneof}, it takes the last one in the schema. Bytes may be an
+ * array of numbers, and {@code null} stands for an empty request or an empty element.
  */
 final class LenientRequests {
     private LenientRequests() {}

@@ -12,9 +12,10 @@ import java.util.List;
 import java.util.concurrent.ThreadFactory;
 
 /**
- * Gives each new connection to the first of the loops that have the fewest. Connections last for
- * days, so taking turns would leave the loops uneven. And a single client shares the first loop
- * with the other members, which spares its writes the hand-overs between loops. Thread-safe.
+ * The group of event loops for a member's sockets. It gives each new connection to the loop with
+ * the fewest connections, and among equals to the first. Connections last for days, so round robin
+ * would leave the loops uneven. The first loop also serves the other members, so a single client
+ * shares it with them, which spares its writes the hand-overs between loops. Thread-safe.
  */
 final class BalancedLoops extends MultiThreadIoEventLoopGroup {
     /** Marks a listener that was opened after {@link #limitFirstLoop}. */
@@ -23,7 +24,7 @@ final class BalancedLoops extends MultiThreadIoEventLoopGroup {
 
     private final List<EventLoop> loops = new ArrayList<>();
 
-    /** Guarded by this object's lock. */
+    /** The number of connections of each loop. Guarded by this object's lock. */
     private final int[] connections;
 
     private volatile int firstLoopMax = Integer.MAX_VALUE;
@@ -60,6 +61,9 @@ final class BalancedLoops extends MultiThreadIoEventLoopGroup {
         firstLoopMax = connectionsMax;
     }
 
+    /**
+     * Chooses the loop for a new connection, counts the connection, and returns the loop's index.
+     */
     private synchronized int join(int firstMax) {
         int chosen = connections.length > 1 && connections[0] >= firstMax ? 1 : 0;
         for (int i = 1; i < connections.length; i++) {

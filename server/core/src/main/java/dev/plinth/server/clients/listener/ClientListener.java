@@ -110,9 +110,8 @@ public final class ClientListener implements AutoCloseable {
                     connection.config().setRecvByteBufAllocator(reads);
                     connections.add(connection);
                     if (!socket.channel().isOpen()) {
-                        // Accepted just before the listener stopped, which may have missed it among
-                        // its
-                        // connections.
+                        // The connection was accepted just before the listener stopped, which may
+                        // have missed it when it closed its connections.
                         var _ = connection.close();
                         return;
                     }
@@ -180,7 +179,10 @@ public final class ClientListener implements AutoCloseable {
         }
     }
 
-    /** Afterwards, each connection either is in the group or will close itself. */
+    /**
+     * Closes the listening socket. Afterwards, each accepted connection either is in {@link
+     * #connections} or will close itself.
+     */
     private void closeSocket() {
         socket.close().awaitUninterruptibly(CLOSE_NANOS_MAX, TimeUnit.NANOSECONDS);
     }

@@ -14,17 +14,25 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 
 /**
- * Ends the connections of clients so that they can continue with the next process. Each call that
- * will end by itself gets its response. Watches and other endless calls then lose their connection,
- * after which etcd's clients resume them. All other clients wait meanwhile, so each wait is short.
+ * Ends the connections of clients when a new process takes over the member, so that they can
+ * continue with that process. Each call that will end by itself gets its response. Watches and
+ * other endless calls then lose their connection, after which etcd's clients resume them. All other
+ * clients wait meanwhile, so each wait is short.
  */
 public final class ConnectionDrain {
-    /** For a client to confirm the end, or to send the HTTP request that may be on its way. */
+    /**
+     * How long a client has to confirm the end of its connection, or to send an HTTP request that
+     * may be on its way.
+     */
     private static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    /** After a failed handshake, a gRPC client would pause for a second. */
+    /**
+     * How long a connection may take to finish its handshake. After a failed handshake, a gRPC
+     * client would pause for a second.
+     */
     private static final long HANDSHAKE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+    /** How long running calls may take, before their connections are closed anyway. */
     private static final long CALL_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private static final long PAUSE_NANOS = 500_000;
@@ -59,6 +67,7 @@ public final class ConnectionDrain {
         return busy.size();
     }
 
+    /** Takes one step for each connection, on its event loop, and removes those that have ended. */
     private static void turn(Map<EventLoop, List<Channel>> byLoop, long nanos) {
         List<CompletableFuture<?>> turns = new ArrayList<>();
         byLoop.forEach((loop, open) ->
@@ -69,6 +78,10 @@ public final class ConnectionDrain {
         byLoop.values().removeIf(List::isEmpty);
     }
 
+    /**
+     * Takes the next step toward a connection's end, {@code nanos} after the drain began. Returns
+     * whether it has ended.
+     */
     private static boolean ends(Channel connection, long nanos) {
         if (!connection.isOpen()) {
             return true;

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The most connections that several listeners have open together. At the limit, they stop
+ * Limits how many connections several listeners have open together. At the limit, they stop
  * accepting, so that the process keeps file descriptors for its log and its database. New clients
  * wait in the kernel's queue until a connection closes.
  *

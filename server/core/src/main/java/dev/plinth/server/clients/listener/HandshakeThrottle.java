@@ -10,8 +10,9 @@ import io.netty.util.ReferenceCountUtil;
 import java.util.ArrayDeque;
 
 /**
- * Holds back the first bytes of a TLS connection until it has a turn, and then leaves. Answering
- * them takes a key exchange and a signature. Belongs to the event loop.
+ * Limits how many TLS handshakes an event loop begins in each round, because each takes a key
+ * exchange and a signature. It holds back the first bytes of a connection until an {@link
+ * EventLoopThrottle} gives it a turn, and then leaves the pipeline. Belongs to the event loop.
  */
 final class HandshakeThrottle extends ChannelInboundHandlerAdapter {
     static final int PER_ROUND = 1;
@@ -51,7 +52,10 @@ final class HandshakeThrottle extends ChannelInboundHandlerAdapter {
                 || turns.take(ctx.executor(), () -> turnCame(ctx));
     }
 
-    /** The handlers of TLS would ask for another read. */
+    /**
+     * Holds this event back too while bytes wait, because the TLS handlers would ask for another
+     * read.
+     */
     @Override
     public void channelReadComplete(ChannelHandlerContext ctx) {
         if (held.isEmpty()) {

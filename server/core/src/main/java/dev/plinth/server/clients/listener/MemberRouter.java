@@ -9,20 +9,27 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Leads the connections of a member's client ports to its own store, until another router takes
- * over. Thread-safe.
+ * Routes the connections of a member's client ports to the main store, until an extension such as
+ * the keyspaces installs another router, the <i>successor</i>. It also keeps track of the main
+ * store's connections. Thread-safe.
  */
 public final class MemberRouter implements Router {
     private final Set<Channel> served = new HashSet<>();
     private volatile @Nullable Destination own;
     private volatile @Nullable Router successor;
 
-    /** Call this before the ports are opened, or before a successor chooses the store. */
+    /**
+     * Sets the main store's destination. Call this before the ports are opened, or before a
+     * successor chooses that store.
+     */
     public void leadTo(Destination store) {
         own = store;
     }
 
-    /** Returns the open connections about which the successor will not be asked. */
+    /**
+     * Lets another router decide from now on. Returns the connections that were routed already,
+     * about which it will not be asked.
+     */
     public synchronized List<Channel> handOver(Router next) {
         successor = next;
         return connections();

@@ -57,7 +57,10 @@ public record SocketLoops(
      */
     public static final long UNSENT_BYTES_MAX = 128 << 10;
 
-    /** A few clients may share the peers' loop, where their writes need no change of thread. */
+    /**
+     * How many clients may share the peers' loop after {@link #sparePeerLoop}. Their writes need no
+     * change of thread there.
+     */
     private static final int SPARED_LOOP_CLIENTS_MAX = 32;
 
     private static final int BACKLOG = 4096;

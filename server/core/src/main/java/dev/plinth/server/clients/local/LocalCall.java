@@ -26,8 +26,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call from within the process. Its caller's thread takes the place of a connection's event loop:
- * it runs the service's listener, and is the only one to use the methods that {@link Call} lacks.
+ * A call to a service from within the process, as the JSON gateway, locks and elections make them.
+ * The service sees an ordinary {@link Call}. The caller supplies an executor that takes the place
+ * of a connection's event loop. That loop runs the service's listener, and only it may use the
+ * methods that this class adds to {@code Call}.
  */
 public final class LocalCall extends Call {
     /** Receives the responses, on the call's loop. */
@@ -121,7 +123,10 @@ public final class LocalCall extends Call {
         }
     }
 
-    /** Call this after the end, so that the caller's call pays while a queue keeps this one. */
+    /**
+     * Keeps the caller's own call charged for as long as a queue keeps this one in memory. Call
+     * this after this call has ended.
+     */
     public void passPinsTo(Permit outer) {
         if (listener instanceof RequestReader reader) {
             reader.permit().passPinsTo(outer);
@@ -191,7 +196,10 @@ public final class LocalCall extends Call {
         later(this::pass);
     }
 
-    /** Tells the service and the caller all that is due, but not within one of their own events. */
+    /**
+     * Delivers all pending events to the service and the caller. If this runs within one of those
+     * events, it does nothing, and the outer run delivers them.
+     */
     private void pass() {
         if (isPassing) {
             return;
@@ -209,6 +217,10 @@ public final class LocalCall extends Call {
         }
     }
 
+    /**
+     * Delivers one event to the service: the call's end, a request, or the end of the requests.
+     * Returns false if none is due.
+     */
     private boolean passToService() {
         Status status = end;
         if (status != null && !hasServiceEnded) {
@@ -245,6 +257,7 @@ public final class LocalCall extends Call {
         listener.message(array, offset, length);
     }
 
+    /** Delivers one response, or the call's end, to the caller. Returns false if neither is due. */
     private boolean passToCaller() {
         EncodedResponse next;
         Status status;

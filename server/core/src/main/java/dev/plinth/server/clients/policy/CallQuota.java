@@ -15,9 +15,9 @@ public interface CallQuota {
     }
 
     /**
-     * Charges what a call holds until its end.
+     * Charges the memory that a call holds until its end, and throws if there is no room.
      *
-     * @param isExempt whether it keeps leases alive
+     * @param isExempt whether the call renews leases, and so may exceed the usual limit
      */
     default void charge(long bytes, boolean isExempt) throws RefusedException {}
 

@@ -4,9 +4,13 @@ import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 
-/** Trusts the estimates, and lets a response exceed them by a little. */
+/**
+ * The main store's rules for reserving the memory of writes that return or copy stored pairs. It
+ * trusts the estimates that are made before the proposal, and lets a response exceed its
+ * reservation by a little.
+ */
 final class OptimisticCharging implements ResponseCharging {
-    /** What is not estimated could at worst take such a part of the budget. */
+    /** The pairs whose size is not estimated may at worst take a quarter of the budget. */
     private static final int UNESTIMATED_BUDGET_PARTS = 4;
 
     /** A response may exceed its reservation by so many of the largest pairs. */

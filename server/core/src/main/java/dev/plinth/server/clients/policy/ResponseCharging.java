@@ -26,10 +26,10 @@ public interface ResponseCharging {
          */
         boolean reserveOrWait(long bytes, Runnable retry);
 
-        /** Never waits. */
+        /** Reserves this much in total if it is free, without waiting. Returns whether it did. */
         boolean tryReserve(long bytes);
 
-        /** The same, beyond the budget if necessary. */
+        /** Like {@link #tryReserve}, but may take memory beyond the budget. */
         boolean tryOvercommit(long bytes);
     }
 

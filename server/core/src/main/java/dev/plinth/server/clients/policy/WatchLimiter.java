@@ -5,7 +5,9 @@ import dev.plinth.server.rpc.Call;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits what one watch stream holds for a client that does not read.
+ * Limits the memory that one watch stream holds for a client that does not read. The stream reports
+ * here each message that it queues and sends. The main store uses the defaults, and keyspaces have
+ * a stricter implementation.
  *
  * <p>In every store, queued events share a quarter of the budget, and a stream that can send may
  * exceed that with one message. The defaults add nothing to this. Any thread.
@@ -16,7 +18,10 @@ public interface WatchLimiter {
     /** How many times the size of events their previous pairs may add to a plain message. */
     int PREVIOUS_RATIO_MAX = 2;
 
-    /** Allows events to be queued. It goes back to the limiter with {@link #dequeued}. */
+    /**
+     * The permission from {@link #tryReserve} to queue events, with any memory that was reserved
+     * for them. It goes back to the limiter with {@link #dequeued}.
+     */
     interface Grant {
         /** Holds nothing that must be released. */
         Grant FREE = () -> {};
@@ -30,8 +35,8 @@ public interface WatchLimiter {
     }
 
     /**
-     * Returns null if events with this charge may not exceed the quarter now. Otherwise the caller
-     * must queue them.
+     * Asks whether events with this charge may be queued even beyond the quarter of the budget.
+     * Returns null if not. Otherwise the caller must queue them.
      */
     default @Nullable Grant tryReserve(long bytes, boolean previousPairs) {
         return Grant.FREE;
@@ -56,7 +61,7 @@ public interface WatchLimiter {
     /** Charges such a response until {@link #responseDequeued}. */
     default void responseQueued(int size) {}
 
-    /** May wake other streams. */
+    /** Releases the charge of {@link #responseQueued}. May wake other streams. */
     default void responseDequeued(int size) {}
 
     /** Call this after sending a message. Charges it until {@link #wasRead}, if it has to wait. */
@@ -72,7 +77,10 @@ public interface WatchLimiter {
         return false;
     }
 
-    /** May wake other streams. */
+    /**
+     * Releases the charge of {@link #sent}, once the client has read the messages. May wake other
+     * streams.
+     */
     default void wasRead() {}
 
     /** Call this when the call is over, and no more events are offered. */

@@ -36,7 +36,10 @@ public final class SharedServices implements AutoCloseable {
         this.log = log;
     }
 
-    /** For the member's own store, whose clients may also look into the process. */
+    /**
+     * Builds the services of the main store. Only they have the debug pages, which show the whole
+     * process.
+     */
     public StoreServices ofMember(StoreServices.Store store) throws StartException {
         ServiceContext context = store.context();
         context.measurements()
@@ -55,6 +58,7 @@ public final class SharedServices implements AutoCloseable {
         return build(store, List.of(debug));
     }
 
+    /** Builds the services of a keyspace. */
     public StoreServices ofOther(StoreServices.Store store) throws StartException {
         return build(store, List.of());
     }

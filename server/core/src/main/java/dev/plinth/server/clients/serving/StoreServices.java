@@ -34,8 +34,8 @@ public final class StoreServices {
     /**
      * A store to serve.
      *
-     * @param addedCalls those of its extensions
-     * @param addedStreams the same for calls with many responses
+     * @param addedCalls the unary methods that extensions add
+     * @param addedStreams the server-streaming methods that extensions add
      * @param guard may replace the handler of each method, for gRPC and the gateway alike
      */
     public record Store(

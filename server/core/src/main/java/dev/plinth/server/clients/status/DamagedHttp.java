@@ -13,8 +13,8 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Responds for a member that cannot open its database: a restart would not help, and nothing else
- * works.
+ * Answers the HTTP requests of a member that cannot open its damaged database. {@code /livez}
+ * succeeds, because a restart would not help. All other paths get the status 503.
  */
 public final class DamagedHttp implements DispatchedHttp {
     /** The log has the details. They may name keys, and no one is authenticated here. */

@@ -41,7 +41,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The fixed paths: health, liveness, readiness, version, metrics. Nothing here blocks. */
+/**
+ * Serves the HTTP paths {@code /health}, {@code /livez}, {@code /readyz}, {@code /version} and
+ * {@code /metrics} of one store. Nothing here blocks.
+ */
 public final class StatusEndpoints {
     private static final String LIVEZ = "/livez";
     private static final String READYZ = "/readyz";
@@ -56,12 +59,16 @@ public final class StatusEndpoints {
     private static final String DISK_STALL = "disk_stall";
 
     /**
-     * Like {@link #KEYSPACES}, it only runs if its path is requested. A member that is not ready
-     * gets no clients, who could then neither read nor make room.
+     * The check that the store lacks neither space nor memory. It only runs if its path is
+     * requested, because a member that is not ready gets no clients, who could then neither read
+     * nor make room.
      */
     private static final String ROOM = "room";
 
-    /** One tenant's trouble must not take the member away from all others. */
+    /**
+     * The check that no keyspace refuses calls on this member. It only runs if its path is
+     * requested, because one tenant's trouble must not take the member away from all others.
+     */
     private static final String KEYSPACES = "keyspaces";
 
     /** Whether the process has warmed up. It only runs if its path is requested. */
@@ -124,7 +131,10 @@ public final class StatusEndpoints {
         metricsFilter = filter;
     }
 
-    /** Sets what tells whether the client ports wait for the warm-up, so that it is not ready. */
+    /**
+     * Sets the test of whether the client ports are waiting for the warm-up. While they are, {@code
+     * /health} fails, and {@code /readyz} includes the check {@code prefer_warm}.
+     */
     public void failWhile(BooleanSupplier waitsForWarmUp) {
         holdsClients = waitsForWarmUp;
     }
@@ -253,7 +263,7 @@ public final class StatusEndpoints {
                         + " refuse calls on this member; see plinth ctl keyspace status";
     }
 
-    /** Passes null if a read succeeds, otherwise the error. */
+    /** Tries a read, and passes null to {@code result} if it succeeds, otherwise the error. */
     private void probe(boolean serializable, Consumer<@Nullable String> result) {
         if (serializable) {
             result.accept(read());
@@ -344,6 +354,10 @@ public final class StatusEndpoints {
         return rest.startsWith("/") && all.contains(name) ? List.of(name) : null;
     }
 
+    /**
+     * Runs the checks of {@code /livez} or {@code /readyz} that the request has not excluded, and
+     * responds.
+     */
     private void run(
             String type,
             List<String> checks,
