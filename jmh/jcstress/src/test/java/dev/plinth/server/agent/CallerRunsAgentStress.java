@@ -1,7 +1,6 @@
 package dev.plinth.server.agent;
 
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.openjdk.jcstress.annotations.Actor;
 import org.openjdk.jcstress.annotations.Arbiter;
 import org.openjdk.jcstress.annotations.Expect;
@@ -21,7 +20,7 @@ import org.openjdk.jcstress.infra.results.L_Result;
 @Outcome(expect = Expect.FORBIDDEN, desc = "work is forgotten, or turns overlap")
 @State
 public class CallerRunsAgentStress {
-    private final AtomicInteger waiting = new AtomicInteger();
+    private final MpscQueue<Integer> waiting = new MpscQueue<>(8);
     private final AtomicBoolean woken = new AtomicBoolean();
     private final CallerRunsAgent shared;
 
@@ -39,7 +38,10 @@ public class CallerRunsAgentStress {
 
                     @Override
                     public int doWork() {
-                        int taken = waiting.getAndSet(0);
+                        int taken = 0;
+                        while (waiting.poll() != null) {
+                            taken++;
+                        }
                         done += taken;
                         return taken;
                     }
@@ -49,28 +51,28 @@ public class CallerRunsAgentStress {
                         return Long.MAX_VALUE;
                     }
                 };
-        shared = new CallerRunsAgent(agent, agent::doWork, (_, _) -> {});
+        shared = new CallerRunsAgent(agent);
         shared.wakeWith(() -> woken.set(true));
     }
 
     /** The agent's own thread. */
     @Actor
     public void own() {
-        waiting.incrementAndGet();
+        waiting.offer(1);
         shared.doWork();
     }
 
     /** A caller, which runs the turn inline. */
     @Actor
     public void caller() {
-        waiting.incrementAndGet();
-        shared.runInline();
+        waiting.offer(1);
+        shared.runBlocking();
     }
 
     /** The remaining work. */
     @Arbiter
     public void end(L_Result result) {
-        if (done + waiting.get() != 2) {
+        if (done + waiting.size() != 2) {
             result.r1 = "overlapped";
         } else {
             result.r1 = done == 2 ? "done" : woken.get() ? "left and woken" : "forgotten";

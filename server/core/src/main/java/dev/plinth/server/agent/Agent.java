@@ -1,6 +1,9 @@
 package dev.plinth.server.agent;
 
-/** A loop that someone else drives: normally its own thread, in tests the test itself. */
+/**
+ * The body of a loop, without the thread. Each call of {@link #doWork} is a <em>turn</em>. In a
+ * server, an {@link AgentRunner} gives the agent its turns; in tests, the test itself does.
+ */
 public interface Agent {
     /** Name of the thread that drives this loop. */
     String name();
@@ -16,8 +19,8 @@ public interface Agent {
     long idleNanosMax();
 
     /**
-     * Whether a turn that only {@link #idleNanosMax} asks for may come seconds late, if many stores
-     * want such turns. No call may wait for it.
+     * Whether the turns that {@link #idleNanosMax} asks for may be delayed by seconds when many
+     * stores of the process want such turns. Return true only if no client's call waits for them.
      */
     default boolean mayBeLate() {
         return false;

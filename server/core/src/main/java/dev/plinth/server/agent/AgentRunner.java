@@ -2,7 +2,7 @@ package dev.plinth.server.agent;
 
 /** Gives the agents of one member their turns, and learns of their failures. */
 public interface AgentRunner {
-    /** What an agent's turns do. Turns of one kind never wait for a thread behind another kind. */
+    /** What an agent's turns do. Where agents share threads, each kind has threads of its own. */
     enum Work {
         RAFT,
         LOG,
@@ -26,7 +26,9 @@ public interface AgentRunner {
     /** The agent has no turn before {@link Driver#start}. */
     Driver drive(Agent agent, Work work);
 
-    /** An event loop takes no turn of these agents while so many tasks wait there. */
+    /**
+     * An event loop runs no inline turn of these agents while this many tasks wait in its queue.
+     */
     default int socketTasksMax() {
         return Integer.MAX_VALUE;
     }

@@ -1,47 +1,36 @@
 package dev.plinth.server.agent;
 
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntSupplier;
 
 /**
- * An agent whose turns the threads that bring it work may run inline. Only one thread runs a turn
- * at a time, and no thread waits for another.
+ * Lets the threads that bring an agent work run its turns themselves, which is called running them
+ * <em>inline</em>. One lock decides who runs a turn, and no thread ever waits for that lock. Work
+ * stays in order, because only the holder of the lock takes from the agent's queues.
  *
- * <p>Each thread sets {@code isDue} before it tries to take the {@link AgentLock}, and each turn
+ * <p>No work is forgotten. Each thread sets {@code isDue} before it tries the lock, and each turn
  * clears it before it looks for work. So if a thread finds the lock taken, the holder sees the flag
- * afterwards and wakes the agent's own thread.
+ * after it has released the lock, and wakes the agent's own thread.
  */
-public final class CallerRunsAgent implements Agent {
+public final class CallerRunsAgent implements Agent, AgentWaker {
     /** A caller has work of its own, so it leaves further turns to the agent's thread. */
     static final int INLINE_TURNS_MAX = 4;
 
     private final Agent agent;
-    private final IntSupplier ownWork;
-    private final IntSupplier inlineWork;
-    private final AgentThread.FailureHandler onFailure;
-    private final AgentLock agentLock = new AgentLock();
-    private final BooleanSupplier hasWork = this::isDue;
-    private final IntSupplier ownTurn = this::runOwnTurn;
-    private final IntSupplier inlineTurns = this::runInlineTurns;
-    private volatile Runnable waker = () -> {};
-    private volatile boolean isDue;
+    private final IntSupplier ordinaryTurn;
+    private final AtomicBoolean isLocked = new AtomicBoolean();
+    private final AtomicBoolean isDue = new AtomicBoolean();
+    private volatile Runnable ownThread = () -> {};
     private volatile boolean isStopped;
 
-    /**
-     * @param inlineWork what a caller runs instead of {@link Agent#doWork}; it must not block
-     * @param onFailure called if the agent throws in an inline turn
-     */
-    public CallerRunsAgent(
-            Agent agent, IntSupplier inlineWork, AgentThread.FailureHandler onFailure) {
+    public CallerRunsAgent(Agent agent) {
         this.agent = agent;
-        this.ownWork = agent::doWork;
-        this.inlineWork = inlineWork;
-        this.onFailure = onFailure;
+        this.ordinaryTurn = agent::doWork;
     }
 
     /** Sets what wakes the agent's own thread. Call this before the first turn. */
-    public void wakeWith(Runnable newWaker) {
-        waker = newWaker;
+    public void wakeWith(Runnable waker) {
+        ownThread = waker;
     }
 
     @Override
@@ -59,56 +48,81 @@ public final class CallerRunsAgent implements Agent {
         return agent.hasLongWork();
     }
 
+    /** Runs a turn on the agent's own thread. Returns 0 if another thread has the lock. */
     @Override
     public int doWork() {
-        isDue = true;
-        return agentLock.turn(hasWork, ownTurn, waker);
+        if (!tryLock()) {
+            return 0;
+        }
+        try {
+            return run(ordinaryTurn);
+        } finally {
+            unlock();
+        }
     }
 
-    /** Does the agent's work on this thread, unless another thread is doing it. */
-    public void runInline() {
-        isDue = true;
+    @Override
+    public void wake() {
+        ownThread.run();
+    }
+
+    @Override
+    public void runBlocking() {
+        runInline(ordinaryTurn);
+    }
+
+    /**
+     * Repeats the turn on this thread until it finds no work, unless another thread has the lock.
+     *
+     * @param turn returns the amount of work done, like {@link Agent#doWork}
+     */
+    void runInline(IntSupplier turn) {
+        if (!tryLock()) {
+            return;
+        }
         try {
-            var _ = agentLock.turn(hasWork, inlineTurns, waker);
-        } catch (Throwable cause) {
-            onFailure.agentFailed(agent.name(), cause);
+            for (int i = 0; i < INLINE_TURNS_MAX; i++) {
+                if (run(turn) == 0 && !isDue.get()) {
+                    return;
+                }
+            }
+            isDue.set(true);
+        } finally {
+            unlock();
         }
     }
 
     /**
-     * Waits for the end of an inline turn, and allows no further ones. Stop the agent's own thread
-     * first, because its turns may block.
+     * Allows no further turn, and spins until the current one has ended. So first stop the threads
+     * whose turns may block.
      */
     public void stop() {
         isStopped = true;
-        agentLock.awaitRelease();
-    }
-
-    private boolean isDue() {
-        return isDue && !isStopped;
-    }
-
-    private int runOwnTurn() {
-        return run(ownWork);
-    }
-
-    private int runInlineTurns() {
-        for (int turn = 0; turn < INLINE_TURNS_MAX; turn++) {
-            if (run(inlineWork) == 0 && !isDue) {
-                return turn;
-            }
+        while (isLocked.get()) {
+            Thread.onSpinWait();
         }
-        isDue = true;
-        return INLINE_TURNS_MAX;
     }
 
-    private int run(IntSupplier work) {
+    private boolean tryLock() {
+        isDue.set(true);
+        return !isStopped && isLocked.compareAndSet(false, true);
+    }
+
+    private void unlock() {
+        isLocked.set(false);
+        if (isDue.get() && !isStopped) {
+            wake();
+        }
+    }
+
+    private int run(IntSupplier turn) {
         if (isStopped) {
             return 0;
         }
-        isDue = false;
+        // Reading the flag makes the work of those who have set it visible to this turn.
+        var _ = isDue.getAndSet(false);
         try {
-            return work.getAsInt();
+            return turn.getAsInt();
         } catch (Throwable cause) {
             // The agent's state is unknown now, so no other thread may continue with it.
             isStopped = true;

@@ -1,6 +1,7 @@
 package dev.plinth.server.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -33,11 +34,14 @@ final class CallerRunsAgentTest {
                 }
             };
 
-    private final CallerRunsAgent shared =
-            new CallerRunsAgent(
-                    agent,
+    private final CallerRunsAgent shared = new CallerRunsAgent(agent);
+    private final AgentWaker waker =
+            new InlineWaker(
+                    shared,
                     () -> turn("caller"),
-                    (name, cause) -> events.add(name + ": " + cause.getMessage()));
+                    (name, cause) -> events.add(name + ": " + cause.getMessage()),
+                    List.of(),
+                    Integer.MAX_VALUE);
 
     private int turn(String who) {
         events.add(who);
@@ -62,24 +66,24 @@ final class CallerRunsAgentTest {
     void callerDoesTheWorkWithoutWakingAnyone() {
         int[] left = {2};
         work = () -> left[0]--;
-        shared.runInline();
+        waker.runNow();
         assertThat(events).containsExactly("caller", "caller", "caller");
     }
 
     @Test
     void callerLeavesEndlessWorkToTheAgentsThread() {
         work = () -> 1;
-        shared.runInline();
+        waker.runNow();
         assertThat(events).hasSize(CallerRunsAgent.INLINE_TURNS_MAX + 1).endsWith("caller", "wake");
     }
 
     @Test
     void workThatArrivesDuringATurnGetsAnotherOne() {
-        inNextTurn(shared::runInline);
-        shared.runInline();
+        inNextTurn(waker::runNow);
+        waker.runNow();
         assertThat(events).containsExactly("caller", "caller");
         events.clear();
-        inNextTurn(shared::runInline);
+        inNextTurn(waker::runNow);
         shared.doWork();
         assertThat(events).containsExactly("own", "wake");
     }
@@ -89,16 +93,37 @@ final class CallerRunsAgentTest {
         inNextTurn(() -> {
             throw new IllegalStateException("broken");
         });
-        shared.runInline();
-        shared.runInline();
+        waker.runNow();
+        waker.runNow();
         shared.doWork();
         assertThat(events).containsExactly("caller", "agent: broken");
     }
 
     @Test
+    void blockingCallerRunsOrdinaryTurnsUnderTheSameLock() {
+        inNextTurn(waker::runNow);
+        waker.runBlocking();
+        assertThat(events).containsExactly("own", "own");
+        events.clear();
+        inNextTurn(waker::runBlocking);
+        shared.doWork();
+        assertThat(events).containsExactly("own", "wake");
+    }
+
+    @Test
+    void failureOfABlockingTurnReachesTheCallerAndEndsAllTurns() {
+        inNextTurn(() -> {
+            throw new IllegalStateException("broken");
+        });
+        assertThatIllegalStateException().isThrownBy(waker::runBlocking).withMessage("broken");
+        shared.doWork();
+        assertThat(events).containsExactly("own");
+    }
+
+    @Test
     void noTurnRunsAfterTheStop() {
         shared.stop();
-        shared.runInline();
+        waker.runNow();
         shared.doWork();
         assertThat(events).isEmpty();
     }

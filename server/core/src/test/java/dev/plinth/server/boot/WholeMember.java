@@ -7,9 +7,9 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.raft.ShortcutStatus;
 import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.AgentWaker;
 import dev.plinth.server.agent.CallerRunsAgent;
-import dev.plinth.server.agent.InlineRaftRunner;
-import dev.plinth.server.agent.RaftWaker;
+import dev.plinth.server.agent.InlineWaker;
 import dev.plinth.server.agent.Timers;
 import dev.plinth.server.boot.engine.DamageSetup;
 import dev.plinth.server.boot.engine.Engine;
@@ -80,6 +80,7 @@ import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
@@ -180,6 +181,7 @@ public final class WholeMember {
 
     private final ThreadRules rules;
     private final CallerRunsAgent raft;
+    private final CallerRunsAgent wal;
     private final CallerRunsAgent apply;
     private final RunningParts parts;
     private final Engine engine;
@@ -205,16 +207,9 @@ public final class WholeMember {
             ClusterCalls cluster,
             Timers timers) {
         this.rules = rules;
-        this.raft =
-                new CallerRunsAgent(
-                        consensus.raftLoop(),
-                        () -> rules.runInline(consensus.raftLoop()::doWorkInline),
-                        WholeMember::inlineTurnFailed);
-        this.apply =
-                new CallerRunsAgent(
-                        consensus.applyLoop(),
-                        () -> rules.applyInline(consensus.applyLoop()::doWorkInline),
-                        WholeMember::inlineTurnFailed);
+        this.raft = new CallerRunsAgent(consensus.raftLoop());
+        this.wal = new CallerRunsAgent(consensus.walWriter());
+        this.apply = new CallerRunsAgent(consensus.applyLoop());
         this.parts = parts;
         this.engine = engine;
         this.consensus = consensus;
@@ -488,7 +483,7 @@ public final class WholeMember {
 
     private void addAgents(Loops.Agents loops) {
         agents.put(Loop.RAFT, raft);
-        agents.put(Loop.WAL, loops.wal());
+        agents.put(Loop.WAL, wal);
         agents.put(Loop.APPLY, apply);
         agents.put(Loop.COMMITTER, loops.committer());
         agents.put(Loop.COMPACTOR, loops.compactor());
@@ -499,19 +494,29 @@ public final class WholeMember {
     public void begin(Consumer<Loop> waker) {
         engine.store().compactor().onWork(() -> waker.accept(Loop.COMPACTOR));
         engine.store().watchHub().onWork(() -> waker.accept(Loop.WATCHES));
-        Runnable wakeRaft = () -> waker.accept(Loop.RAFT);
         SocketTasks socket = new SocketTasks(rules, () -> waker.accept(Loop.SOCKET));
         agents.put(Loop.SOCKET, socket);
-        raft.wakeWith(wakeRaft);
+        raft.wakeWith(() -> waker.accept(Loop.RAFT));
+        wal.wakeWith(() -> waker.accept(Loop.WAL));
         apply.wakeWith(() -> waker.accept(Loop.APPLY));
+        IntSupplier raftTurn = () -> rules.runInline(consensus.raftLoop()::doWorkInline);
+        IntSupplier applyTurn = () -> rules.applyInline(consensus.applyLoop()::doWorkInline);
         consensus.connect(
                 transport,
-                withBatchHook(
-                        new InlineRaftRunner(
-                                raft, apply, wakeRaft, List.of(socket), Integer.MAX_VALUE)),
-                () -> waker.accept(Loop.WAL),
-                () -> waker.accept(Loop.APPLY));
+                withBatchHook(inlineWaker(raft, raftTurn, socket)),
+                wal,
+                inlineWaker(apply, applyTurn, socket));
         consensus.begin();
+    }
+
+    private static AgentWaker inlineWaker(
+            CallerRunsAgent agent, IntSupplier shortTurn, SocketTasks socket) {
+        return new InlineWaker(
+                agent,
+                shortTurn,
+                WholeMember::inlineTurnFailed,
+                List.of(socket),
+                Integer.MAX_VALUE);
     }
 
     /**
@@ -541,8 +546,8 @@ public final class WholeMember {
         afterBatch = action;
     }
 
-    private RaftWaker withBatchHook(RaftWaker turns) {
-        return new RaftWaker() {
+    private AgentWaker withBatchHook(AgentWaker turns) {
+        return new AgentWaker() {
             @Override
             public void wake() {
                 turns.wake();
@@ -556,11 +561,6 @@ public final class WholeMember {
             @Override
             public void runWithPeers() {
                 turns.runWithPeers();
-            }
-
-            @Override
-            public boolean appliesSoon() {
-                return turns.appliesSoon();
             }
 
             @Override

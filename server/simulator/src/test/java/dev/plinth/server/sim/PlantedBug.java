@@ -1,7 +1,7 @@
 package dev.plinth.server.sim;
 
 import dev.plinth.mvcc.lease.Lessor;
-import dev.plinth.server.agent.Agent;
+import dev.plinth.server.agent.AgentWaker;
 import dev.plinth.server.replication.consensus.LogTruncator;
 import dev.plinth.server.replication.consensus.WalWriter;
 import dev.plinth.server.replication.member.BarrierCallback;
@@ -191,14 +191,13 @@ public enum PlantedBug {
     RAFT_TURN_WRITES_LOG(
             in(
                     "dev.plinth.server.replication.consensus.TurnPolicy$2",
-                    "runs",
+                    "appended",
                     atStart(code ->
                             code.aload(1)
                                     .invokeinterface(
-                                            ClassDesc.of(Agent.class.getName()),
-                                            "doWork",
-                                            MethodTypeDesc.of(ConstantDescs.CD_int))
-                                    .pop()))),
+                                            ClassDesc.of(AgentWaker.class.getName()),
+                                            "runBlocking",
+                                            MethodTypeDesc.of(ConstantDescs.CD_void))))),
 
     /** A socket's thread applies entries of any kind. */
     SOCKET_APPLIES_SLOW_ENTRY(
@@ -238,7 +237,7 @@ public enum PlantedBug {
     BUSY_APPLY_LOOP_NEVER_TRIMS(
             in(
                     "dev.plinth.server.replication.consensus.ApplyLoop",
-                    "applyQueued",
+                    "doWork",
                     returning("size", Integer.MAX_VALUE))),
 
     /** A follower cuts the tail of its old log in memory, although it has installed a snapshot. */

@@ -6,8 +6,9 @@ import dev.plinth.server.agent.AgentAdapter;
 import dev.plinth.server.agent.AgentRunner;
 import dev.plinth.server.agent.AgentRunner.Driver;
 import dev.plinth.server.agent.AgentRunner.Work;
+import dev.plinth.server.agent.AgentWaker;
 import dev.plinth.server.agent.CallerRunsAgent;
-import dev.plinth.server.agent.InlineRaftRunner;
+import dev.plinth.server.agent.InlineWaker;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.ApplyLoop;
@@ -76,7 +77,8 @@ public final class Loops {
     /**
      * Starts the loops. The member stops them.
      *
-     * @param sockets the event loops, which run the raft loop's turns when they bring it work
+     * @param sockets the event loops, which run short turns of the raft loop and the apply loop
+     *     when they bring them work
      */
     public void start(
             Engine engine,
@@ -104,27 +106,26 @@ public final class Loops {
         agents.committer().onWork(committer::wake);
         engine.store().compactor().onWork(compactor::wake);
         engine.store().watchHub().onWork(watches::wake);
-        CallerRunsAgent applier = callerRuns(agents.apply(), agents.apply()::doWorkInline);
-        Driver apply = runner.drive(applier, Work.APPLY);
-        applier.wakeWith(apply::wake);
-        Driver wal = runner.drive(agents.wal(), Work.LOG);
-        CallerRunsAgent shared = callerRuns(agents.raft(), agents.raft()::doWorkInline);
-        Driver raft = runner.drive(shared, Work.RAFT);
-        shared.wakeWith(raft::wake);
+        CallerRunsAgent apply = new CallerRunsAgent(agents.apply());
+        CallerRunsAgent wal = new CallerRunsAgent(agents.wal());
+        CallerRunsAgent raft = new CallerRunsAgent(agents.raft());
+        Driver applyDriver = drive(apply, Work.APPLY);
+        Driver walDriver = drive(wal, Work.LOG);
+        Driver raftDriver = drive(raft, Work.RAFT);
         consensus.connect(
                 transport,
-                new InlineRaftRunner(shared, applier, raft::wake, sockets, runner.socketTasksMax()),
-                wal::wake,
-                apply::wake);
-        parts.onClose("apply turns of other threads", applier::stop);
+                inlineWaker(raft, agents.raft()::doWorkInline, sockets),
+                wal,
+                inlineWaker(apply, agents.apply()::doWorkInline, sockets));
+        parts.onClose("apply turns of other threads", apply::stop);
         // They stop in the reverse order: first raft, which gives work to the others.
-        for (Driver loop : List.of(committer, compactor, watches, apply, wal)) {
+        for (Driver loop : List.of(committer, compactor, watches, applyDriver, walDriver)) {
             loop.start();
             parts.onClose("loop", loop);
         }
-        parts.onClose("raft turns of other threads", shared::stop);
-        raft.start();
-        parts.onClose("loop", raft);
+        parts.onClose("raft turns of other threads", raft::stop);
+        raftDriver.start();
+        parts.onClose("loop", raftDriver);
     }
 
     /** Starts another agent, and returns its waker. The member stops it. */
@@ -135,8 +136,19 @@ public final class Loops {
         return driver::wake;
     }
 
-    private CallerRunsAgent callerRuns(Agent agent, IntSupplier inlineWork) {
-        return new CallerRunsAgent(
-                agent, () -> runner.hasFailed() ? 0 : inlineWork.getAsInt(), runner::agentFailed);
+    private Driver drive(CallerRunsAgent agent, Work work) {
+        Driver driver = runner.drive(agent, work);
+        agent.wakeWith(driver::wake);
+        return driver;
+    }
+
+    private AgentWaker inlineWaker(
+            CallerRunsAgent agent, IntSupplier shortTurn, Iterable<EventExecutor> sockets) {
+        return new InlineWaker(
+                agent,
+                () -> runner.hasFailed() ? 0 : shortTurn.getAsInt(),
+                runner::agentFailed,
+                sockets,
+                runner.socketTasksMax());
     }
 }

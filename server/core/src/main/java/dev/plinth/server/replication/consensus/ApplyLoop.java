@@ -7,7 +7,7 @@ import dev.plinth.raft.Entry;
 import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.server.agent.Agent;
-import dev.plinth.server.agent.AgentLock;
+import dev.plinth.server.agent.AgentWaker;
 import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.ClusterView;
@@ -22,15 +22,13 @@ import java.util.Locale;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BooleanSupplier;
-import java.util.function.IntSupplier;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies committed entries in order. It brackets each entry in the backend, so that the entry's
- * effects and the consistent index, which says how far the database has come, are in the same
- * transaction. Then it completes the waiters and advances the applied index.
+ * Applies committed entries in order. It tells the backend where each entry begins and ends, so
+ * that the entry's effects are in the same transaction as the consistent index, which is the index
+ * of the last entry in the database. Then it completes the waiters and advances the applied index.
  *
  * <p>raft starts after the consistent index, so entries that the database already contains never
  * get here. A gap between entries stops the member.
@@ -97,7 +95,10 @@ public final class ApplyLoop implements Agent {
     private final MpscQueue<List<Entry>> queue = new MpscQueue<>(QUEUE_MAX);
 
     private volatile @Nullable Install install;
-    private final AtomicReference<@Nullable Runnable> chore = new AtomicReference<>();
+
+    /** The task that {@link #runBetweenEntries} has left for the next turn. */
+    private final AtomicReference<@Nullable Runnable> pendingTask = new AtomicReference<>();
+
     private final MemberChanges changes;
 
     /**
@@ -118,11 +119,7 @@ public final class ApplyLoop implements Agent {
     private Runnable release = () -> {};
     private @Nullable RaftLoop raft;
     private @Nullable Events events;
-    private Runnable waker = () -> {};
-    private final AgentLock agentLock = new AgentLock();
-    private final BooleanSupplier hasWork = this::hasQueued;
-    private final IntSupplier turn = this::applyQueued;
-    private final IntSupplier inlineTurn = this::applySmall;
+    private AgentWaker waker = () -> {};
     private ClusterView lastView;
     private long appliedBytes;
     private volatile long appliedTerm;
@@ -156,7 +153,7 @@ public final class ApplyLoop implements Agent {
     }
 
     /** Connects the loop. Call this before handing over any work. */
-    void connect(RaftLoop raftLoop, Runnable newWaker) {
+    void connect(RaftLoop raftLoop, AgentWaker newWaker) {
         raft = raftLoop;
         waker = newWaker;
     }
@@ -176,7 +173,7 @@ public final class ApplyLoop implements Agent {
         events = newEvents;
     }
 
-    /** Hands over committed entries. The raft loop must then wake or drive this loop. */
+    /** Hands over committed entries. The raft loop must then use the {@link #waker}. */
     void apply(List<Entry> entries) {
         if (!queue.offer(entries)) {
             throw new IllegalStateException("the apply loop's queue is full: " + queue.size());
@@ -187,17 +184,17 @@ public final class ApplyLoop implements Agent {
     void install(Snapshot snapshot, Runnable done) {
         install = new Install(snapshot, done);
         apply(List.of());
-        waker.run();
+        waker.wake();
     }
 
     /** Runs a task between two entries, in place of one that still waits. Any thread. */
     void runBetweenEntries(Runnable task) {
-        chore.set(task);
-        waker.run();
+        pendingTask.set(task);
+        waker.wake();
     }
 
-    void wake() {
-        waker.run();
+    AgentWaker waker() {
+        return waker;
     }
 
     /** Term of the last applied entry; 0 before the first one since the start. Any thread. */
@@ -259,7 +256,7 @@ public final class ApplyLoop implements Agent {
         forgetBelow(index, terms);
     }
 
-    /** Keeps the last fact up to the index, because it still holds there. */
+    /** Keeps the last value at or below the index, because it still holds at that index. */
     private static void forgetBelow(long index, ConcurrentSkipListMap<Long, ?> facts) {
         Long floor = facts.floorKey(index);
         if (floor != null) {
@@ -283,21 +280,11 @@ public final class ApplyLoop implements Agent {
         return install != null;
     }
 
-    private boolean hasQueued() {
-        return !queue.isEmpty() || chore.get() != null;
-    }
-
-    @Override
-    public int doWork() {
-        return agentLock.turn(hasWork, turn, waker);
-    }
-
-    /** A turn on a socket's thread. It wakes the loop's own thread for what it leaves. */
+    /**
+     * A short turn, for a socket's thread. It applies only what {@link InlineApplyLimits} admits,
+     * and wakes the loop's own thread for the rest.
+     */
     public int doWorkInline() {
-        return agentLock.turn(hasWork, inlineTurn, waker);
-    }
-
-    private int applySmall() {
         int done = 0;
         for (List<Entry> next = queue.peek(); next != null && !isStalled; next = queue.peek()) {
             if (inlineLimits == null
@@ -311,10 +298,14 @@ public final class ApplyLoop implements Agent {
             events().appliedInline(applied.get());
             inlineLimits.applied();
         }
+        if (!queue.isEmpty() || pendingTask.get() != null) {
+            waker.wake();
+        }
         return done;
     }
 
-    private int applyQueued() {
+    @Override
+    public int doWork() {
         int done = 0;
         // Work that arrives in the meantime is for the next turn. Otherwise a busy loop would never
         // get to the end of this one, where the log in memory is trimmed.
@@ -342,11 +333,11 @@ public final class ApplyLoop implements Agent {
                 stall(e);
             }
         }
-        return chore.get() == null ? done : done + runChore();
+        return pendingTask.get() == null ? done : done + runPendingTask();
     }
 
-    private int runChore() {
-        Runnable task = chore.getAndSet(null);
+    private int runPendingTask() {
+        Runnable task = pendingTask.getAndSet(null);
         if (task != null && !isStalled && damage() == null) {
             try {
                 task.run();

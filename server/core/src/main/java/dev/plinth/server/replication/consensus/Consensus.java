@@ -16,7 +16,7 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.StorageException;
 import dev.plinth.raft.WireForm;
-import dev.plinth.server.agent.RaftWaker;
+import dev.plinth.server.agent.AgentWaker;
 import dev.plinth.server.agent.TimerBudget;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.memory.MemoryQuota;
@@ -44,9 +44,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates and connects the three loops and everything that belongs to them. It starts no threads.
- * Either run {@link #raftLoop}, {@link #walWriter} and {@link #applyLoop} on a thread each and
- * connect their wakers, or call them in turn from a single thread.
+ * Creates and connects a member's raft loop, log writer and apply loop, and everything that belongs
+ * to them. It starts no threads. Either run {@link #raftLoop}, {@link #walWriter} and {@link
+ * #applyLoop} on a thread each and connect their wakers, or call them in turn from a single thread.
  */
 public final class Consensus implements AutoCloseable {
     /**
@@ -56,10 +56,10 @@ public final class Consensus implements AutoCloseable {
      * @param isOneRoundTrip whether to use raft's shortcuts, and let rounds of reads overlap
      * @param form which release's encoding to use for entries
      * @param requestTimeoutNanos after how long a request fails with a timeout
-     * @param drivesWorkers whether the raft loop runs the workers itself when this member is the
-     *     only voter
-     * @param waiting limit for the proposals that wait to enter the log; forwarded ones have as
-     *     much again
+     * @param drivesWorkers whether the raft loop runs the log writer and the apply loop itself when
+     *     this member is the only voter
+     * @param waiting limit for the proposals that wait to enter the log; forwarded proposals have a
+     *     second limit of the same size
      * @param backlog limit for the entries in the log that are not applied yet
      */
     public record Settings(
@@ -583,12 +583,15 @@ public final class Consensus implements AutoCloseable {
      * @param sender sends messages to the other members; it gives theirs to {@link #receiver}
      */
     public void connect(
-            PeerTransport sender, RaftWaker wakeRaft, Runnable wakeWal, Runnable wakeApply) {
+            PeerTransport sender,
+            AgentWaker raftWaker,
+            AgentWaker walWaker,
+            AgentWaker applyWaker) {
         transport = sender;
         member.connect(transport);
-        raft.connect(transport, wakeRaft, this::expire);
-        wal.connect(inbox::stored, inbox::storedBatch, apply::install, wakeWal);
-        apply.connect(raft, wakeApply);
+        raft.connect(transport, raftWaker, this::expire);
+        wal.connect(inbox::stored, inbox::storedBatch, apply::install, walWaker);
+        apply.connect(raft, applyWaker);
     }
 
     /** Starts the member's work. If it is the only voter, it campaigns immediately. */

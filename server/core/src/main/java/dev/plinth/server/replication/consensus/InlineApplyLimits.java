@@ -12,17 +12,22 @@ import java.util.List;
  */
 final class InlineApplyLimits {
     static final int ENTRIES_MAX = 4;
+
+    /** The thread may spend one of this many equal parts of its time on applying entries. */
     static final int TIME_PARTS = 10;
 
     /**
-     * How far ahead a socket's thread may use its part, so that a single preemption does not end
-     * it.
+     * How far {@link #paidUntilNanos} may lie in the future. Without this credit, a single
+     * preemption in a turn would stop inline turns for ten times as long.
      */
     static final long CREDIT_NANOS = 50_000_000;
 
     private final SmallWrites writes = new SmallWrites();
     private final Clock clock;
+
+    /** Each turn moves this forward by {@link #TIME_PARTS} times its duration. */
     private long paidUntilNanos;
+
     private long admittedNanos;
 
     InlineApplyLimits(Clock clock) {
@@ -30,6 +35,7 @@ final class InlineApplyLimits {
         this.paidUntilNanos = clock.monotonicNanos();
     }
 
+    /** Whether the thread may apply these entries now. If it does, call {@link #applied} next. */
     boolean admits(List<Entry> entries) {
         admittedNanos = clock.monotonicNanos();
         boolean admits = paidUntilNanos - admittedNanos <= CREDIT_NANOS && !entries.isEmpty();

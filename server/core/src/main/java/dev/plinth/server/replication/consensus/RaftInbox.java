@@ -5,7 +5,7 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
 import dev.plinth.server.agent.MpscQueue;
-import dev.plinth.server.agent.RaftWaker;
+import dev.plinth.server.agent.AgentWaker;
 import dev.plinth.server.observability.Log;
 import java.util.List;
 
@@ -30,7 +30,7 @@ final class RaftInbox {
     /** Commands, stored appends and lists of applied entries. */
     private final MpscQueue<Object> commands = new MpscQueue<>(COMMANDS_MAX);
 
-    private volatile RaftWaker waker = () -> {};
+    private volatile AgentWaker waker = () -> {};
     private volatile TurnPolicy policy = TurnPolicy.CLUSTER;
 
     RaftInbox(RawNode node, Log log) {
@@ -38,7 +38,7 @@ final class RaftInbox {
         this.log = log;
     }
 
-    void wakeWith(RaftWaker newWaker) {
+    void wakeWith(AgentWaker newWaker) {
         waker = newWaker;
     }
 
@@ -46,6 +46,7 @@ final class RaftInbox {
         return policy;
     }
 
+    /** Chooses the policy that fits the new status. */
     void follow(RaftStatus status) {
         policy = status.soleLeaderTerm() == 0 ? TurnPolicy.CLUSTER : TurnPolicy.ALONE;
     }
@@ -71,27 +72,15 @@ final class RaftInbox {
         put(append);
     }
 
+    /** Arranges a turn for the appends that {@link #stored} has reported. */
     void storedBatch() {
-        if (policy == TurnPolicy.ALONE) {
-            wake();
-        } else {
-            waker.runWithPeers();
-        }
+        policy.stored(waker);
     }
 
     /** Reports applied entries, and may run the turn within this call. Hold no lock. */
     void applied(List<Entry> entries) {
         put(entries);
-        if (policy == TurnPolicy.ALONE) {
-            wake();
-        } else {
-            waker.runNow();
-        }
-    }
-
-    /** Returns whether this thread will try a turn of the apply loop. */
-    boolean appliesSoon() {
-        return waker.appliesSoon();
+        policy.applied(waker);
     }
 
     /** Adds a peer's messages. Returns false if too much is waiting. */

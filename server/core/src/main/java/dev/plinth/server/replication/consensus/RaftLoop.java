@@ -11,7 +11,7 @@ import dev.plinth.raft.ShortcutStatus;
 import dev.plinth.raft.SoftState;
 import dev.plinth.raft.Status;
 import dev.plinth.server.agent.Agent;
-import dev.plinth.server.agent.RaftWaker;
+import dev.plinth.server.agent.AgentWaker;
 import dev.plinth.server.agent.TimerBudget;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.leadership.FastFailover;
@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Owns the raft node. It handles all proposals, peers' messages, ticks and responses from the
- * workers. It never does disk I/O, so a slow disk delays neither heartbeats nor elections.
+ * <em>workers</em>, which are the {@link WalWriter} and the {@link ApplyLoop}. In a cluster it
+ * never waits for a disk, so a slow disk delays neither heartbeats nor elections.
  *
  * <p>Each turn runs what is in the {@link RaftInbox} and proposes everything that is waiting, as a
  * single append. Then {@link RaftOutput} distributes raft's messages. The workers' results return
@@ -153,7 +154,7 @@ public final class RaftLoop implements Agent {
      * Connects the loop to the other members and to the thread that runs it. {@code onTick} runs
      * once per tick and gets the monotonic time in nanoseconds.
      */
-    void connect(PeerTransport transport, RaftWaker waker, LongConsumer onTick) {
+    void connect(PeerTransport transport, AgentWaker waker, LongConsumer onTick) {
         output.connect(transport);
         inbox.wakeWith(waker);
         ticked = onTick;

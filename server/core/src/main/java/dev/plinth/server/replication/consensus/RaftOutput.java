@@ -19,9 +19,6 @@ import org.jspecify.annotations.Nullable;
  * those that must wait until something is stored. Only for the raft loop.
  */
 final class RaftOutput {
-    /** More entries than this are applied faster by the apply loop's thread, beside the log. */
-    private static final int APPLY_HERE_MAX = 64;
-
     private final NodeOutput node;
     private final RaftInbox inbox;
     private final WalWriter wal;
@@ -127,29 +124,23 @@ final class RaftOutput {
         }
     }
 
-    /** Starts the workers that were given work. */
+    /** Arranges turns of the log writer and the apply loop, if they were given work. */
     void startWorkers(TurnPolicy policy) {
         if (hasAppended) {
             hasAppended = false;
-            if (!policy.runs(wal)) {
-                wal.wake();
-            }
+            policy.appended(wal.waker());
         }
         if (applying > 0) {
-            boolean isTaken =
-                    (applying <= InlineApplyLimits.ENTRIES_MAX && inbox.appliesSoon())
-                            || (applying <= APPLY_HERE_MAX && policy.runs(apply));
-            if (!isTaken) {
-                apply.wake();
-            }
+            policy.committed(apply.waker(), applying);
             applying = 0;
         }
     }
 
+    /** Wakes the log writer for the work that could wait until now. */
     void tick() {
         if (hasDeferred) {
             hasDeferred = false;
-            wal.wake();
+            wal.waker().wake();
         }
     }
 

@@ -1,40 +1,87 @@
 package dev.plinth.server.replication.consensus;
 
-import dev.plinth.server.agent.Agent;
-import dev.plinth.server.agent.RaftWaker;
+import dev.plinth.server.agent.AgentWaker;
 import dev.plinth.server.replication.proposals.ProposalPacer;
 
-/** Which threads do the work of the raft loop and of its workers. */
+/**
+ * Decides which thread runs the next turn of the raft loop, the log writer or the apply loop. Each
+ * method stands for one way in which these agents get work, and is called after that work has been
+ * queued. Work of any other kind wakes the agent's own thread.
+ */
 enum TurnPolicy {
     /**
-     * No other member waits for the raft loop, so it writes the log and applies entries itself,
-     * which saves switching threads. Such turns block, so they need the loop's own thread.
-     * Proposals collect in the meantime and need no pacing.
+     * For the only voter. No other member waits for its raft loop, so that loop writes the log and
+     * applies entries itself, which saves switching threads. Such turns block, so only the loop's
+     * own thread runs them. Proposals collect in the meantime and need no pacing.
      */
     ALONE(/* collectsWork= */ false) {
         @Override
-        void requestArrived(RaftWaker raft) {
+        void requestArrived(AgentWaker raft) {
             raft.wake();
         }
 
         @Override
-        boolean runs(Agent worker) {
-            return worker.doWork() > 0;
+        void appended(AgentWaker logWriter) {
+            logWriter.runBlocking();
+        }
+
+        @Override
+        void stored(AgentWaker raft) {
+            raft.wake();
+        }
+
+        @Override
+        void committed(AgentWaker applyLoop, int entries) {
+            if (entries <= BLOCKING_ENTRIES_MAX) {
+                applyLoop.runBlocking();
+            } else {
+                applyLoop.wake();
+            }
+        }
+
+        @Override
+        void applied(AgentWaker raft) {
+            raft.wake();
         }
     },
 
     /** The raft loop never waits for a disk, so the thread that brings it work runs its turn. */
     CLUSTER(/* collectsWork= */ true) {
         @Override
-        void requestArrived(RaftWaker raft) {
+        void requestArrived(AgentWaker raft) {
             raft.runSoon();
         }
 
         @Override
-        boolean runs(Agent worker) {
-            return false;
+        void appended(AgentWaker logWriter) {
+            logWriter.wake();
+        }
+
+        @Override
+        void stored(AgentWaker raft) {
+            raft.runWithPeers();
+        }
+
+        @Override
+        void committed(AgentWaker applyLoop, int entries) {
+            if (entries <= InlineApplyLimits.ENTRIES_MAX) {
+                applyLoop.runSoon();
+            } else {
+                applyLoop.wake();
+            }
+        }
+
+        @Override
+        void applied(AgentWaker raft) {
+            raft.runNow();
         }
     };
+
+    /**
+     * The apply loop's own thread gets larger batches, so that the raft loop can write the next
+     * batch to the log at the same time.
+     */
+    private static final int BLOCKING_ENTRIES_MAX = 64;
 
     /**
      * Whether to delay work for larger batches: {@link ProposalPacer}, {@link DeferrableAppends}.
@@ -45,9 +92,18 @@ enum TurnPolicy {
         this.collectsWork = collectsWork;
     }
 
-    /** Arranges a turn for a proposal, a read, or messages from a peer. */
-    abstract void requestArrived(RaftWaker raft);
+    /** A proposal, a read, or messages from a peer wait for the raft loop. */
+    abstract void requestArrived(AgentWaker raft);
 
-    /** May run the worker's turn. If this returns false, its own thread must be woken. */
-    abstract boolean runs(Agent worker);
+    /** The raft loop has given the log writer something to store. */
+    abstract void appended(AgentWaker logWriter);
+
+    /** The log writer has reported a durable batch to the raft loop. */
+    abstract void stored(AgentWaker raft);
+
+    /** The raft loop has given the apply loop this number of committed entries. */
+    abstract void committed(AgentWaker applyLoop, int entries);
+
+    /** The apply loop has reported applied entries to the raft loop. */
+    abstract void applied(AgentWaker raft);
 }

@@ -8,7 +8,7 @@ import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.StorageException;
 import dev.plinth.server.agent.Agent;
-import dev.plinth.server.agent.AgentLock;
+import dev.plinth.server.agent.AgentWaker;
 import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.replication.proposals.ApplyBacklog;
 import dev.plinth.server.timeline.SpanRing;
@@ -18,9 +18,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.IntSupplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -80,15 +78,12 @@ public final class WalWriter implements Agent {
     private Runnable wakeRaft = () -> {};
     private boolean hasReported;
     private Installer installer = (_, _) -> {};
-    private Runnable waker = () -> {};
+    private AgentWaker waker = () -> {};
 
     /** The append whose snapshot is being installed. Everything after it has to wait. */
     private @Nullable Message installing;
 
     private volatile boolean isInstalled;
-    private final AgentLock agentLock = new AgentLock();
-    private final BooleanSupplier hasWork = this::hasQueued;
-    private final IntSupplier turn = this::writeQueued;
     private HardState written;
 
     /** raft's last hard state. Its appends repeat it. */
@@ -144,7 +139,7 @@ public final class WalWriter implements Agent {
             Consumer<Message> onStored,
             Runnable afterReports,
             Installer snapshotInstaller,
-            Runnable newWaker) {
+            AgentWaker newWaker) {
         report = onStored;
         wakeRaft = afterReports;
         installer = snapshotInstaller;
@@ -152,8 +147,8 @@ public final class WalWriter implements Agent {
     }
 
     /**
-     * Hands over a storage message from the raft loop. The raft loop must then wake or drive the
-     * writer.
+     * Hands over a storage message from the raft loop. The raft loop must then use the {@link
+     * #waker}.
      */
     void append(Message message) {
         enqueue(message);
@@ -164,8 +159,8 @@ public final class WalWriter implements Agent {
         enqueue(state);
     }
 
-    void wake() {
-        waker.run();
+    AgentWaker waker() {
+        return waker;
     }
 
     /**
@@ -177,7 +172,7 @@ public final class WalWriter implements Agent {
      */
     void markSnapshot(SnapshotMetadata snapshot, Runnable done) {
         enqueue(new Mark(snapshot, done));
-        waker.run();
+        waker.wake();
     }
 
     /**
@@ -188,13 +183,13 @@ public final class WalWriter implements Agent {
      */
     void sync(Runnable done) {
         enqueue(new Sync(done));
-        waker.run();
+        waker.wake();
     }
 
     /** Calls {@link EntryLog#shrink} after everything that is already queued. */
     void shrink(long durableIndex) {
         enqueue(new Shrink(durableIndex));
-        waker.run();
+        waker.wake();
     }
 
     private void enqueue(Object work) {
@@ -234,16 +229,11 @@ public final class WalWriter implements Agent {
         return Long.MAX_VALUE;
     }
 
-    private boolean hasQueued() {
-        return installing == null ? !queue.isEmpty() : isInstalled;
-    }
-
     @Override
     public int doWork() {
-        return agentLock.turn(hasWork, turn, waker);
-    }
-
-    private int writeQueued() {
+        if (installing == null ? queue.isEmpty() : !isInstalled) {
+            return 0;
+        }
         try {
             return writeBatch();
         } catch (IOException e) {
@@ -254,9 +244,6 @@ public final class WalWriter implements Agent {
     private int writeBatch() throws IOException {
         Message waiting = installing;
         if (waiting != null) {
-            if (!isInstalled) {
-                return 0;
-            }
             installing = null;
             isInstalled = false;
             stored(waiting);
@@ -416,7 +403,7 @@ public final class WalWriter implements Agent {
                     snapshot,
                     () -> {
                         isInstalled = true;
-                        waker.run();
+                        waker.wake();
                     });
         } else if (work instanceof Mark(SnapshotMetadata snapshot, Runnable done)) {
             // The responses so far must not wait for the disk.
@@ -434,14 +421,14 @@ public final class WalWriter implements Agent {
     private void stored(Message message) throws IOException {
         Snapshot snapshot = message.snapshot();
         if (snapshot != null) {
-            takeOver(snapshot);
+            resetStorageTo(snapshot);
         }
         storage.append(message.entries());
         report.accept(message);
         hasReported = true;
     }
 
-    private void takeOver(Snapshot snapshot) throws IOException {
+    private void resetStorageTo(Snapshot snapshot) throws IOException {
         try {
             storage.applySnapshot(snapshot);
         } catch (StorageException e) {
@@ -450,6 +437,7 @@ public final class WalWriter implements Agent {
         log.releaseTo(snapshot.index());
     }
 
+    /** Arranges a turn of the raft loop, if appends were reported to it since the last call. */
     private void deliver() {
         if (hasReported) {
             hasReported = false;

@@ -10,6 +10,7 @@ import dev.plinth.raft.Peer;
 import dev.plinth.raft.RaftException;
 import dev.plinth.raft.Snapshot;
 import dev.plinth.raft.WireForm;
+import dev.plinth.server.agent.CallerRunsAgent;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.memory.MemoryQuota;
@@ -124,6 +125,8 @@ public final class OneMember implements AutoCloseable {
     final Backend backend;
     final Membership membership;
     final Consensus consensus;
+    private final CallerRunsAgent wal;
+    private final CallerRunsAgent apply;
     final List<Long> appliedIds = new ArrayList<>();
     final List<Snapshot> snapshotFiles = new ArrayList<>();
     int termsBegun;
@@ -217,7 +220,9 @@ public final class OneMember implements AutoCloseable {
             throw new AssertionError(e);
         }
         consensus.applyWith(this::apply);
-        consensus.connect(transport.apply(consensus.receiver()), () -> {}, () -> {}, () -> {});
+        wal = new CallerRunsAgent(consensus.walWriter());
+        apply = new CallerRunsAgent(consensus.applyLoop());
+        consensus.connect(transport.apply(consensus.receiver()), () -> {}, wal, apply);
         consensus.begin();
     }
 
@@ -316,9 +321,7 @@ public final class OneMember implements AutoCloseable {
 
     /** Runs each loop once. */
     int turn() {
-        return consensus.raftLoop().doWork()
-                + consensus.walWriter().doWork()
-                + (isApplyStalled ? 0 : consensus.applyLoop().doWork());
+        return consensus.raftLoop().doWork() + wal.doWork() + (isApplyStalled ? 0 : apply.doWork());
     }
 
     /** Runs only the raft loop, once. */

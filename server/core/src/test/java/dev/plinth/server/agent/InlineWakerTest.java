@@ -9,29 +9,30 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-final class InlineRaftRunnerTest {
+final class InlineWakerTest {
     private static final int TASKS_MAX = 4;
 
     private final EventExecutor loop = new DefaultEventExecutor();
     private final List<String> events = new CopyOnWriteArrayList<>();
-    private final InlineRaftRunner turns =
-            new InlineRaftRunner(
-                    agent("turn"),
-                    agent("apply"),
-                    () -> events.add("wake"),
+    private final CallerRunsAgent agent =
+            new CallerRunsAgent(new AgentAdapter("agent", _ -> 0, TestClock.STOPPED, () -> 1));
+    private final InlineWaker turns =
+            new InlineWaker(
+                    agent,
+                    () -> {
+                        events.add(loop.inEventLoop() ? "turn on the event loop" : "turn here");
+                        return 0;
+                    },
+                    (_, cause) -> events.add(cause.toString()),
                     List.of(loop),
                     TASKS_MAX);
 
-    private CallerRunsAgent agent(String name) {
-        return new CallerRunsAgent(
-                new AgentAdapter(name, _ -> 0, TestClock.STOPPED, () -> 1),
-                () -> {
-                    events.add(name + (loop.inEventLoop() ? " on the event loop" : " here"));
-                    return 0;
-                },
-                (_, cause) -> events.add(cause.toString()));
+    @BeforeEach
+    void connect() {
+        agent.wakeWith(() -> events.add("wake"));
     }
 
     @AfterEach
@@ -63,16 +64,15 @@ final class InlineRaftRunnerTest {
     }
 
     @Test
-    void onlyAnEventLoopAppliesAndOnlyAfterItHasSent() throws InterruptedException {
-        assertThat(turns.appliesSoon()).isFalse();
+    void eventLoopRunsTheTurnOnlyAfterItHasSent() throws InterruptedException {
         loop.submit(
                         () -> {
                             loop.execute(() -> events.add("sent"));
-                            assertThat(turns.appliesSoon()).isTrue();
+                            turns.runSoon();
                         })
                 .sync();
         loop.submit(() -> {}).sync();
-        assertThat(events).containsExactly("sent", "apply on the event loop");
+        assertThat(events).containsExactly("sent", "turn on the event loop");
     }
 
     @Test
@@ -84,7 +84,6 @@ final class InlineRaftRunnerTest {
                             }
                             turns.runSoon();
                             turns.runWithPeers();
-                            assertThat(turns.appliesSoon()).isFalse();
                         })
                 .sync();
         loop.submit(() -> {}).sync();

@@ -1,0 +1,40 @@
+package dev.plinth.server.agent;
+
+/**
+ * Makes sure that an agent has another turn. Call one of these methods after you have queued work
+ * for the agent.
+ *
+ * <p>A turn is often shorter than a switch to the agent's thread, so the {@code run} methods allow
+ * another thread to run it. An implementation may always wake the agent's thread instead.
+ */
+@FunctionalInterface
+public interface AgentWaker {
+    /** Wakes the agent's own thread. */
+    void wake();
+
+    /** May run a short turn on this thread, if it is an event loop, after its queued tasks. */
+    default void runSoon() {
+        wake();
+    }
+
+    /** May run a short turn within this call. The caller must hold no lock. */
+    default void runNow() {
+        wake();
+    }
+
+    /**
+     * May run a short turn on the event loop that serves the peers. If the turn sends messages,
+     * that loop would have to be woken anyway.
+     */
+    default void runWithPeers() {
+        wake();
+    }
+
+    /**
+     * May run an ordinary turn within this call, which can wait for a disk. If that turn throws, so
+     * does this method.
+     */
+    default void runBlocking() {
+        wake();
+    }
+}
