@@ -10,8 +10,10 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps older programs from starting on the data directory while the cluster refuses them. The
- * other members cannot do that if there are none, or if all are replaced at once. Any thread.
+ * Keeps a mark file in the data directory for as long as the access policy refuses older members.
+ * The file keeps etcd and Plinth up to 0.4.0 from starting on the directory. The other members
+ * refuse such programs too, but that does not help if there are no other members, or if all are
+ * replaced at once. Thread-safe.
  */
 final class DirectoryFence implements AutoCloseable {
     private static final String TEXT =
@@ -28,7 +30,7 @@ final class DirectoryFence implements AutoCloseable {
     private final Log log;
     private final AtomicBoolean isDue = new AtomicBoolean();
 
-    /** Null while that is unknown. */
+    /** Whether the mark file exists; null while that is unknown. */
     private volatile @Nullable Boolean isSet;
 
     // Guarded by this.
@@ -50,18 +52,21 @@ final class DirectoryFence implements AutoCloseable {
         try {
             return !mark.isSet();
         } catch (IOException _) {
-            // The first call of follow warns of it.
+            // The first call of follow() logs a warning about the file.
             return false;
         }
     }
 
-    /** Call this after each change of the catalog. It does not block. */
+    /**
+     * Runs {@link #follow} in the background if the file must change. Call this after each change
+     * of the catalog. It does not block.
+     */
     void followSoon() {
         if (!isInLine() && !isDue.getAndSet(true)) {
             try {
                 background.execute(this::follow);
             } catch (RejectedExecutionException _) {
-                // The member is stopping, and follows at its next start.
+                // The member is stopping, and updates the file at its next start.
             }
         }
     }
@@ -70,7 +75,10 @@ final class DirectoryFence implements AutoCloseable {
         return Boolean.valueOf(isWanted.getAsBoolean()).equals(isSet);
     }
 
-    /** A failure does not stop the member, whose peers still keep older programs out. */
+    /**
+     * Creates or deletes the mark file, as the policy demands. A failure is logged and does not
+     * stop the member, whose peers still keep older programs out.
+     */
     synchronized void follow() {
         isDue.set(false);
         try {

@@ -11,7 +11,10 @@ import dev.plinth.server.state.cluster.MemberIds;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
-/** Both ends of {@link PeerRoute#CATALOG}. */
+/**
+ * The HTTP client and the server of {@link PeerRoute#CATALOG}, with which one member asks another
+ * for a report on its catalog and on its replica of one keyspace.
+ */
 record HttpCatalogPeers(PeerHttp http) implements CatalogPeers {
     private static final String KEYSPACE = "X-Plinth-Keyspace";
     private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);

@@ -9,7 +9,10 @@ import dev.plinth.server.lifecycle.StartException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Gives each member of a process its catalog, and its {@link MemberKeyspaces}. */
+/**
+ * Connects keyspaces to the start and stop of a member: it opens the member's catalog, and attaches
+ * its {@link MemberKeyspaces}.
+ */
 final class KeyspacesExtension implements MemberExtension {
     private volatile @Nullable MemberCatalog catalog;
     private volatile @Nullable MemberKeyspaces keyspaces;
@@ -30,7 +33,10 @@ final class KeyspacesExtension implements MemberExtension {
         member.opened().parts().onClose("keyspaces", Objects.requireNonNull(keyspaces));
     }
 
-    /** The log may just have brought back the first keyspace, whose clients must not reach main. */
+    /**
+     * Starts the keyspaces if replaying the log has added the first one to the catalog. Otherwise
+     * its clients would reach the main store.
+     */
     @Override
     public void announced() {
         Objects.requireNonNull(keyspaces).startIfNeeded();

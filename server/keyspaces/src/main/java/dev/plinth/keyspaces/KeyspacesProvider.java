@@ -8,7 +8,7 @@ import dev.plinth.walio.io.Clock;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Lets each member have keyspaces. That needs no flag. */
+/** Registers the keyspaces as an extension of the server. It is always on, and has no flag. */
 public final class KeyspacesProvider implements ExtensionProvider {
     @Override
     public String module() {

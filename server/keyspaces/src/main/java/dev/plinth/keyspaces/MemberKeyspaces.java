@@ -25,9 +25,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One member's keyspaces. Until there is one, this only has routes and calls, and no thread, timer
- * or connection. Then it starts the {@link RunningKeyspaces}, which last until the member stops.
- * Any thread.
+ * One member's keyspaces. Until the cluster has a keyspace, this class only serves the peer routes
+ * and the operator's calls, and has no thread, timer or connection. With the first keyspace, it
+ * starts the {@link RunningKeyspaces}, which last until the member stops. Thread-safe.
  */
 final class MemberKeyspaces implements AutoCloseable {
     private final RunningMember member;
@@ -38,7 +38,10 @@ final class MemberKeyspaces implements AutoCloseable {
     private final DirectoryFence fence;
     private final AtomicBoolean isStartDue = new AtomicBoolean();
 
-    /** Guarded by the catalog, because an event loop must not wait for a start or a stop. */
+    /**
+     * Guarded by {@code catalog} and not by {@code this}, because an event loop must not wait for a
+     * start or a stop.
+     */
     private @Nullable ControllerState view;
 
     private volatile @Nullable RunningKeyspaces running;
@@ -63,7 +66,8 @@ final class MemberKeyspaces implements AutoCloseable {
     static MemberKeyspaces attach(RunningMember member, ClientPorts clients, MemberCatalog catalog)
             throws StartException {
         MemberKeyspaces keyspaces = new MemberKeyspaces(member, clients, catalog);
-        // For a start that fails before the extension has given it its place in the order.
+        // This closes the keyspaces if the member's start fails early. KeyspacesExtension.start
+        // registers them again, at their proper place in the order of stopping.
         member.opened().parts().onClose("keyspaces", keyspaces);
         if (keyspaces.fence.isMissing()) {
             catalog.store().suspendRefusal();
@@ -107,7 +111,8 @@ final class MemberKeyspaces implements AutoCloseable {
     }
 
     /**
-     * The controller reports files that the catalog lacks, or clears up after a failed creation.
+     * Whether the data directory has files of keyspaces. The controller must then run even with an
+     * empty catalog, to report these files or to clean up after a failed creation.
      */
     private static boolean hasFiles(MemberContext around) throws StartException {
         Path folder = around.dir().root().resolve("keyspaces");
@@ -129,7 +134,10 @@ final class MemberKeyspaces implements AutoCloseable {
         }
     }
 
-    /** A call may still ask for their files while the member stops. */
+    /**
+     * Returns the replicas, and starts the keyspaces if necessary. Replicas that were started are
+     * also returned while the member stops, because a call may still ask for their files.
+     */
     private synchronized Replicas replicas() {
         RunningKeyspaces started = running;
         if (started == null && isClosed) {
@@ -152,7 +160,7 @@ final class MemberKeyspaces implements AutoCloseable {
         return started == null ? null : started.frontend();
     }
 
-    /** What clients have done in the replicas that run. */
+    /** Returns the number of operations that the running replicas have served. */
     long operations() {
         long total = 0;
         if (running != null) {
@@ -163,7 +171,10 @@ final class MemberKeyspaces implements AutoCloseable {
         return total;
     }
 
-    /** Called on the apply loop, within an entry. */
+    /**
+     * Starts the keyspaces in the background, because the caller is the apply loop, in the middle
+     * of an entry.
+     */
     private void startSoonIfNeeded() {
         if (catalog.needsController() && !isStartDue.getAndSet(true)) {
             try {
@@ -187,7 +198,7 @@ final class MemberKeyspaces implements AutoCloseable {
         }
     }
 
-    /** Starts all parts, unless they run. */
+    /** Returns the running parts, and starts them at the first call. */
     synchronized RunningKeyspaces running() throws StartException {
         if (isClosed) {
             throw new StartException("the member is stopping");

@@ -11,8 +11,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Takes memory back in ways from which clients recover by themselves: they connect again and resume
- * their watches, or they log in again.
+ * Takes memory back from a keyspace when other stores need it, by closing the keyspace's
+ * connections or ending its auth tokens. Clients recover from both by themselves: they connect
+ * again and resume their watches, or they log in again.
  */
 record MemberReclaimer(
         LocalKeyspaces keyspaces, ClientFrontend frontend, ScheduledExecutorService timer)

@@ -28,9 +28,10 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 
 /**
- * All that runs on a member with keyspaces. This is the only place that knows all these parts.
+ * Creates and connects everything that runs on a member with keyspaces: the links, the replicas,
+ * the two controllers and the routing of clients.
  *
- * @param parts stops them
+ * @param parts stops all of these, in the right order
  */
 record RunningKeyspaces(
         KeyspaceControl control,
@@ -38,7 +39,10 @@ record RunningKeyspaces(
         KeyspaceEngines engines,
         ClientFrontend frontend,
         RunningParts parts) {
-    /** To open or close a replica is mostly to wait for syncs, which the disk can combine. */
+    /**
+     * Several tasks per core, because opening or closing a replica mostly waits for syncs, which
+     * the disk can combine.
+     */
     private static final int FILE_TASKS_PER_CORE = 4;
 
     /** How long a stop waits for a creation that is still reading its snapshot. */
@@ -100,7 +104,10 @@ record RunningKeyspaces(
         }
     }
 
-    /** Its threads end when they have been idle for a minute. */
+    /**
+     * Creates the pool for blocking work on the replicas' files. Its threads end when they have
+     * been idle for a minute.
+     */
     private static ExecutorService workers(RunningParts parts) {
         ThreadFactory named = Thread.ofPlatform().daemon().name("keyspace-files-", 0).factory();
         ExecutorService workers =
@@ -115,7 +122,11 @@ record RunningKeyspaces(
         return workers;
     }
 
-    /** The member's own way would stop an agent that has begun late before everything else. */
+    /**
+     * Runs an agent on a new thread, and returns the action that wakes it. The thread stops with
+     * {@code parts}. If it were registered with the member, it would stop before everything else,
+     * because it was started last.
+     */
     private static Runnable run(
             Agent agent, RunningMember member, RunningParts parts, CompletableFuture<Void> failed) {
         AgentThread thread =

@@ -12,7 +12,11 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Starts the controller for the first change. */
+/**
+ * A {@link KeyspaceControl} that first starts the member's keyspaces, unless they run, and then
+ * passes the change to their controller. The controller does not exist before the first keyspace is
+ * created.
+ */
 record StartingControl(MemberKeyspaces keyspaces) implements KeyspaceControl {
     private <T> CompletionStage<T> call(Function<KeyspaceControl, CompletionStage<T>> change) {
         try {

@@ -9,7 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The doctor's findings about access that is wider than an operator may think.
+ * Makes the findings of {@code plinth ctl doctor} about stores that admit more clients than an
+ * operator may think.
  *
  * @param olderMembers describes each member that must be upgraded before the access policy takes
  *     effect
@@ -27,7 +28,10 @@ record AccessFindings(Catalog catalog, List<String> olderMembers, boolean verifi
         return findings;
     }
 
-    /** Release 0.4.0 opened the main store when the last client name of a keyspace went. */
+    /**
+     * Warns if the main store is open to all clients although client names are or were in use.
+     * Release 0.4.0 opened it when the last client name of a keyspace was removed.
+     */
     private void addMain(List<Diagnosis> findings) {
         List<String> listed = catalog.main().clientNames();
         if (catalog.policy().main() == AccessPolicy.Main.UNDECIDED

@@ -26,7 +26,8 @@ final class AccessGains {
     private static final int NAMES_MAX = 20;
 
     /**
-     * No list can have the empty name, so it stands for all clients that the catalog does not know.
+     * The client name of a stranger. No list can contain the empty name, so it stands for all
+     * clients that the catalog does not know.
      */
     private static final String STRANGER = "";
 
@@ -48,7 +49,7 @@ final class AccessGains {
         }
     }
 
-    /** A sentence for each gain. */
+    /** Returns a sentence for the operator about each gain of access. */
     static List<String> between(Catalog earlier, Catalog later) {
         AccessGains gains = new AccessGains(earlier, later);
         gains.ofMain();
@@ -91,7 +92,7 @@ final class AccessGains {
         if (gains.test(STRANGER)) {
             sentences.add(STRANGERS + " gains access to " + store + ".");
         }
-        // That sentence covers the names that have never been a tenant's.
+        // The sentence about strangers already covers the names that no keyspace has ever listed.
         List<String> names =
                 candidates.stream()
                         .filter(gains)

@@ -93,7 +93,10 @@ record AddressRules(
         checkWithOthers(Catalog.MAIN, after);
     }
 
-    /** The catalog would refuse this too, but only after the upload of a snapshot. */
+    /**
+     * Refuses an address that is invalid or collides with another keyspace's. The catalog would
+     * refuse it too, but only after the upload of a snapshot.
+     */
     private void checkWithOthers(String keyspace, Address address) throws RefusedException {
         NameRules.checkAddress(address);
         for (Keyspace other : catalog.keyspaces()) {
@@ -103,6 +106,7 @@ record AddressRules(
         }
     }
 
+    /** Refuses new names that the member's TLS settings do not let it see. */
     private void checkTls(Address before, Address after) throws RefusedException {
         require(
                 listeners.hasTls() || added(before.serverNames(), after.serverNames()).isEmpty(),

@@ -19,7 +19,10 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Reads this member's certificates. It does so each time, because they may have been renewed. */
+/**
+ * Reads this member's TLS certificates, to check the server names of keyspaces and the protection
+ * of the peer port. Each call reads the files again, because they may have been renewed.
+ */
 record Certificates(ServerConfig config) {
     private static final String RISK = ", so a tenant could read and change all keyspaces there";
 
@@ -33,7 +36,10 @@ record Certificates(ServerConfig config) {
         }
     }
 
-    /** The server names for which clients accept the certificate. A renewal may have lost one. */
+    /**
+     * Returns a test of whether clients accept the certificate for a server name. A renewed
+     * certificate may lack a name that a keyspace uses.
+     */
     Predicate<String> servedNames() {
         try {
             CertificateNames names = ofClientPort();
@@ -81,7 +87,10 @@ record Certificates(ServerConfig config) {
         }
     }
 
-    /** Whether peers trust one of the clients' CAs, or its issuer. Null stands for the system's. */
+    /**
+     * Whether peers trust one of the clients' CAs, or its issuer. A null path stands for the
+     * system's trusted CAs.
+     */
     private static boolean peersTrustClientCa(@Nullable Path peers, @Nullable Path clients)
             throws IOException {
         if (peers == null || clients == null) {

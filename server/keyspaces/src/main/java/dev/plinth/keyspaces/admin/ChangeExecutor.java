@@ -73,7 +73,7 @@ final class ChangeExecutor {
     /**
      * Checks the change, makes it, and waits until it is complete.
      *
-     * @param snapshot the uploaded content, if the change has one
+     * @param snapshot the uploaded file, if the change has one
      */
     Outcome make(@Nullable Path snapshot)
             throws RefusedException, IOException, InterruptedException {
@@ -90,6 +90,11 @@ final class ChangeExecutor {
         return apply(access, snapshot);
     }
 
+    /**
+     * Applies all rules to the change, and returns what it would mean for the main store's clients.
+     *
+     * @throws RefusedException if a rule forbids the change
+     */
     private MainAccess examine() throws RefusedException, IOException {
         if (isOfMain()) {
             if (change.action() != ChangeRequest.Action.UPDATE) {
@@ -121,6 +126,7 @@ final class ChangeExecutor {
                 yield MainAccess.UNCHANGED;
             }
             case DELETE, REPAIR, DISARM -> {
+                // The lookup throws if there is no such keyspace.
                 var _ =
                         change.action() == ChangeRequest.Action.DELETE
                                 ? keyspaceToDelete()
@@ -204,6 +210,7 @@ final class ChangeExecutor {
                                         : "create " + name + flagsOf(deleted)));
     }
 
+    /** Returns the flags of {@code keyspace create} that give a new keyspace the same settings. */
     private static String flagsOf(Keyspace keyspace) {
         Address address = keyspace.address();
         StringBuilder flags =
@@ -288,7 +295,10 @@ final class ChangeExecutor {
         };
     }
 
-    /** Restrictions come last, so that no step in between shuts out a client that is to stay. */
+    /**
+     * Changes the address, the quota and the access policy. Restrictions come last, so that no step
+     * in between shuts out a client that is to stay.
+     */
     private void update(ChangeRequest.Settings to) throws RefusedException, InterruptedException {
         KeyspaceControl control = parts.control();
         List<AccessPolicy.Decision> decisions = isOfMain() ? to.decisions() : List.of();
@@ -321,6 +331,11 @@ final class ChangeExecutor {
         }
     }
 
+    /**
+     * Waits until this member's ports match the catalog, and builds the response.
+     *
+     * @param former the keyspace that the change has deleted or replaced, if any
+     */
     private Outcome awaitOutcome(
             MainAccess access, @Nullable Keyspace keyspace, @Nullable Keyspace former)
             throws RefusedException, InterruptedException {
@@ -413,6 +428,10 @@ final class ChangeExecutor {
                 change.force() ? List.of() : parts.listeners().tenants());
     }
 
+    /**
+     * Returns the TLS server names that always lead to the main store. The empty name stands for a
+     * connection without one.
+     */
     private Set<String> memberHosts() {
         Set<String> hosts = new HashSet<>(Set.of("", "localhost"));
         for (ClusterMember member : parts.local().members().list()) {

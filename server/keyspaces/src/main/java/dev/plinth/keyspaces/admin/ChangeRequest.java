@@ -11,12 +11,14 @@ import org.jspecify.annotations.Nullable;
  * ignores the fields that it does not need.
  *
  * @param keyspace its name; {@code main} can only be updated
- * @param id its cluster ID, in hexadecimal; empty for the one that has this name now
+ * @param id its cluster ID, in hexadecimal; empty for the keyspace that has this name now
  * @param settings for a creation or an update
  * @param keepMillis how long the files stay after a deletion or a restore
  * @param content the snapshot to create or restore it from
- * @param ownServerNames the TLS server names that the caller uses; an empty one for none
- * @param force whether other connected clients may lose their store
+ * @param ownServerNames the TLS server names with which the caller connects. An empty name stands
+ *     for a connection without one
+ * @param force whether to make the change even if it shuts out other connected clients, or leads
+ *     them to another store
  */
 public record ChangeRequest(
         Action action,

@@ -33,7 +33,10 @@ public record ChunkJson(StringValue document, String base64) {
         return UnsafeByteOperations.unsafeWrap(Base64.getEncoder().encode(piece));
     }
 
-    /** Encodes a document whose data is empty, and puts this into it without a copy. */
+    /**
+     * Encodes a document whose field {@code data} is empty, and inserts {@code base64} there
+     * without copying it.
+     */
     public static StringValue paste(Object document, ByteString base64) {
         String text = InsightCalls.encode(document).getValue();
         int field = text.indexOf(FIELD + '"');

@@ -8,7 +8,10 @@ import org.jspecify.annotations.Nullable;
 
 /** What {@link KeyspaceService} needs to know about this member's client ports. Any thread. */
 public interface ClientListeners {
-    /** The names with which a client has connected. Each is empty if it has none. */
+    /**
+     * The TLS server name that a client has asked for, and the name in its certificate. A name that
+     * the client lacks is empty.
+     */
     record Names(String serverName, String clientName) {}
 
     boolean hasTls();
@@ -21,17 +24,20 @@ public interface ClientListeners {
     /** Why a keyspace's port is not open; null if it is. */
     @Nullable String portTrouble(int port);
 
-    /** Whether a keyspace gets no further connection on this member. */
+    /** Whether a keyspace has reached its limit of connections on this member. */
     default boolean isFull(long clusterId) {
         return false;
     }
 
-    /** The main store's open connections that this catalog would refuse, or lead elsewhere. */
+    /**
+     * Returns the names of the main store's open connections that the catalog {@code next} would
+     * refuse, or lead elsewhere.
+     */
     List<Names> lockedOut(Catalog next);
 
-    /** The port and the names with which each open connection of a keyspace has come in. */
+    /** Returns the port and the names of each open connection to a keyspace. */
     List<ClientInfo> tenants();
 
-    /** Completes when the ports follow the catalog as it is now. */
+    /** Completes when the open ports and connections match the current catalog. */
     CompletionStage<Void> settled();
 }

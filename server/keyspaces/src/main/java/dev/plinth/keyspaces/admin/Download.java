@@ -28,6 +28,7 @@ final class Download implements Transfers.Open {
      */
     private static final long CHECK_MILLIS = 100;
 
+    /** The empty piece that tells the reader of a failure. {@link #failure} has the reason. */
     private static final byte[] FAILED = {};
 
     private final BlockingQueue<byte[]> pieces = new ArrayBlockingQueue<>(1);
@@ -90,6 +91,9 @@ final class Download implements Transfers.Open {
         return size.join();
     }
 
+    /**
+     * Waits for the next piece. {@code offset} must be the number of bytes that were read so far.
+     */
     synchronized byte[] read(long offset) throws IOException {
         if (offset != takenBytes || takenBytes == totalBytes()) {
             throw new IOException("expected offset " + takenBytes + ", not " + offset);

@@ -25,8 +25,8 @@ public final class KeyspaceAdmin implements AutoCloseable {
     static final String KEYSPACES = "keyspaces";
 
     /**
-     * What the service works with. The doctor calls it in every cluster, so getting these should
-     * start no thread.
+     * The parts of the member that the service uses. {@code plinth ctl doctor} calls the service
+     * also in clusters without keyspaces, so getting these parts should start no thread.
      *
      * @param files is only asked for if keyspaces have files
      * @param memoryObstacle why the memory is not enough for so many keyspaces; null if it is

@@ -16,11 +16,17 @@ import io.grpc.MethodDescriptor;
 public final class KeyspaceCalls {
     public static final String SERVICE = "plinth.Keyspaces";
 
-    /** Describes the status {@code UNAVAILABLE} if the member has not begun the change. */
+    /**
+     * The message of the status {@code UNAVAILABLE} when the main store has no quorum. The member
+     * has then not begun the change.
+     */
     public static final String NO_QUORUM =
             "the main store has no quorum, so no keyspace can be changed";
 
-    /** Is part of each refusal of a snapshot for which the disk has no room. */
+    /**
+     * A text that is part of each error for a snapshot that does not fit on the disk, so that a
+     * caller can recognize this error.
+     */
     public static final String NO_ROOM = "must stay free";
 
     /** Takes a {@link MemberReport.Request}, and returns a {@link MemberReport}. */

@@ -16,8 +16,8 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * The doctor's findings about this member's keyspaces. Each kind of problem gets one line, however
- * many keyspaces have it.
+ * Makes the findings of {@code plinth ctl doctor} about this member's keyspaces. Each kind of
+ * problem gets one line, however many keyspaces have it.
  */
 record KeyspaceFindings(
         KeyspaceFindings.StrayFiles strayFiles,
@@ -61,6 +61,8 @@ record KeyspaceFindings(
     }
 
     /**
+     * Returns the findings about these keyspaces, their files and the peer port.
+     *
      * @param replicas one for each entry, in the same order
      */
     List<Diagnosis> of(Catalog catalog, List<KeyspaceEntry> entries, List<ReplicaReport> replicas) {

@@ -29,7 +29,10 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** Serves the {@link KeyspaceCalls}. The core has checked the user, and lets the methods block. */
+/**
+ * Serves the {@link KeyspaceCalls}. The server's core has already checked that the caller is root,
+ * and runs these methods on threads that may block.
+ */
 final class KeyspaceService implements AutoCloseable {
     private static final long QUORUM_NANOS = TimeUnit.SECONDS.toNanos(3);
 
@@ -163,7 +166,10 @@ final class KeyspaceService implements AutoCloseable {
                 main.threads().background());
     }
 
-    /** Uses a thread of the replica, which interrupts it before it closes its database. */
+    /**
+     * Streams a keyspace's snapshot to the caller. The work runs on a thread of the replica, so
+     * that the replica can interrupt it before it closes its database.
+     */
     void sendSnapshot(StringValue request, StreamSender sender)
             throws RefusedException, InterruptedException {
         String name =
@@ -197,6 +203,7 @@ final class KeyspaceService implements AutoCloseable {
                                 name, hasStopped ? "the replica has stopped" : cause.getMessage()));
     }
 
+    /** Passes a diagnostic call, such as {@code du}, to this member's replica of a keyspace. */
     private void forward(KeyspaceCalls.Forwarded forwarded, UnaryCall call)
             throws RefusedException {
         String name = Objects.requireNonNullElse(forwarded.keyspace(), "");
@@ -214,11 +221,13 @@ final class KeyspaceService implements AutoCloseable {
                 "keyspace " + name + " does not serve the call " + SafeText.of(action));
     }
 
+    /** Returns the cluster IDs that have files on this member, but are not in the catalog. */
     private List<String> strayFiles() throws IOException {
         if (!disk.exists(dataDir.resolve(KeyspaceAdmin.KEYSPACES))) {
             return List.of();
         }
-        // In this order, because a new keyspace has its files before it is in the catalog.
+        // The files are listed before the catalog is read, because a new keyspace has its files
+        // before it is in the catalog.
         Set<Long> stored = parts.files().get().stored();
         Catalog catalog = parts.local().catalog();
         return stored.stream()

@@ -19,9 +19,10 @@ public final class Lookup {
     private Lookup() {}
 
     /**
-     * The keyspace that has this name now. During a restore, that is the old one.
+     * Returns the keyspace that has this name now, or throws if there is none. During a restore,
+     * that is the old one.
      *
-     * @param id chooses among those of this name; may be empty
+     * @param id a cluster ID that chooses among the keyspaces with this name; may be empty
      */
     public static KeyspaceEntry live(List<KeyspaceEntry> all, String name, String id)
             throws RefusedException {
@@ -105,7 +106,10 @@ public final class Lookup {
                 .toList();
     }
 
-    /** This member's replica of the keyspace that has this name now. */
+    /**
+     * Returns this member's replica of the keyspace that has this name now, or throws if it does
+     * not run.
+     */
     static Replica replica(LocalKeyspaces local, String name) throws RefusedException {
         long id = MemberIds.parse(live(entries(local.catalog(), name), name, "").id());
         Replica replica = local.replica(id);

@@ -11,7 +11,8 @@ import java.util.stream.Stream;
  * What a change of a keyspace or of the main store's names means for the main store's clients.
  * {@link LockoutRules} works it out for one member.
  *
- * @param narrows whether it admits fewer names afterwards, so that other members may lose clients
+ * @param narrows whether the main store admits fewer names afterwards, so that clients of other
+ *     members may be shut out too
  * @param added the caller's names, which the change adds to those of the main store
  * @param shutOut other clients that are connected, and could not connect again
  * @param needed the names that the main store would have to list to keep those clients in. Some
@@ -24,7 +25,7 @@ public record MainAccess(
 
     private static final int SHOWN_MAX = 20;
 
-    /** Adds what another member has found. */
+    /** Combines this result with that of another member. */
     public MainAccess and(MainAccess other) {
         return new MainAccess(
                 narrows || other.narrows,
@@ -91,7 +92,10 @@ public record MainAccess(
         return String.join(" ", words);
     }
 
-    /** Clients choose these names, and the operator pastes them into a shell. */
+    /**
+     * Quotes a name as the value of a flag. Clients choose these names, and the operator pastes
+     * them into a shell.
+     */
     private static String quoteForShell(String name) {
         String safe = SafeText.of(name);
         if (safe.matches("[\\w.:@/-]+")) {

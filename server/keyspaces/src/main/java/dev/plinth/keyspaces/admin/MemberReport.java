@@ -8,12 +8,13 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one member knows about keyspaces. IDs are hexadecimal.
+ * What one member knows about keyspaces: its response to {@code KeyspaceCalls.REPORT}. IDs are
+ * hexadecimal.
  *
  * @param isCurrent whether a quorum of the main store has confirmed this copy of the catalog
  * @param main the names that lead to the main store
- * @param access null from release 0.4.0
- * @param keyspaces by name, with the deleted ones
+ * @param access null if the member runs release 0.4.0, which does not report it
+ * @param keyspaces sorted by name, including the deleted ones
  */
 public record MemberReport(
         String member,

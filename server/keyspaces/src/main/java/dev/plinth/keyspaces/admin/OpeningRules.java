@@ -15,8 +15,9 @@ import java.util.List;
  */
 record OpeningRules(Catalog now, List<AccessPolicy.Decision> decisions, List<String> olderMembers) {
     /**
-     * A keyspace without client names admits every client that no keyspace lists or has listed. So
-     * this refuses to remove the last name, unless the operator has confirmed that.
+     * Checks a keyspace's new address. A keyspace without client names admits every client that no
+     * keyspace lists or has listed. So this refuses to remove the last name, unless the operator
+     * has confirmed that.
      */
     void checkKeyspace(Keyspace keyspace, Address after) throws RefusedException {
         if (keyspace.address().clientNames().isEmpty() || !after.clientNames().isEmpty()) {

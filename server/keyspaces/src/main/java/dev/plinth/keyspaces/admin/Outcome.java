@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param member the member that responds, in hexadecimal
  * @param keyspace as it is afterwards; null for a check, and for the main store
- * @param former the group that a deletion or a restore has ended
+ * @param former the keyspace that was deleted, or that a restore has replaced
  * @param formerFiles where this member keeps the files of {@code former}
  * @param isStarting whether an undelete has ended before this member could serve the keyspace
  * @param gains a sentence for each store to which the change has given clients access
@@ -23,7 +23,7 @@ public record Outcome(
         boolean isStarting,
         List<String> gains) {
     public Outcome {
-        // Release 0.4.0 does not send them.
+        // Release 0.4.0 does not send this field.
         gains = List.copyOf(Objects.requireNonNullElse(gains, List.of()));
     }
 

@@ -3,7 +3,8 @@ package dev.plinth.keyspaces.admin;
 import java.util.List;
 
 /**
- * A keyspace on one member. IDs are hexadecimal. The figures are 0 unless the replica runs.
+ * The state of one member's replica of a keyspace, as part of a {@link MemberReport}. IDs are
+ * hexadecimal. The figures are 0 unless the replica runs.
  *
  * @param keyspaceId the keyspace's cluster ID
  * @param id the replica's raft ID; empty unless it runs
@@ -22,7 +23,7 @@ public record ReplicaReport(
         boolean isProved,
         List<String> alarms,
         List<String> problems) {
-    /** What a replica does. */
+    /** The replica's role in its raft group, or why it has none. */
     public enum Role {
         LEADER,
         FOLLOWER,

@@ -42,6 +42,8 @@ record ReportBuilder(
     private static final long PROOF_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
 
     /**
+     * Builds the report. Each step that waits gets only a part of the caller's time.
+     *
      * @param nanosLeft until the caller's deadline
      */
     MemberReport of(MemberReport.Request request, long nanosLeft) throws InterruptedException {
@@ -107,6 +109,7 @@ record ReportBuilder(
         return result;
     }
 
+    /** Waits for a result, and returns false if it fails or does not come in time. */
     static boolean await(CompletableFuture<Boolean> result, long nanos)
             throws InterruptedException {
         try {

@@ -3,7 +3,10 @@ package dev.plinth.keyspaces.admin;
 import dev.plinth.server.state.snapshot.SavedSnapshot;
 import java.security.MessageDigest;
 
-/** Follows the pieces of a snapshot file, and checks the SHA-256 at its end. */
+/**
+ * Hashes a snapshot file piece by piece, and compares the result with the SHA-256 at the file's
+ * end.
+ */
 public final class SnapshotDigest {
     public static final int CHECKSUM_BYTES = 32;
 
@@ -36,7 +39,10 @@ public final class SnapshotDigest {
         return totalBytes - seenBytes;
     }
 
-    /** Call this once, after the last piece. */
+    /**
+     * Returns whether the file is complete and its checksum is right. Call this once, after the
+     * last piece.
+     */
     public boolean matches() {
         return missingBytes() == 0 && MessageDigest.isEqual(digest.digest(), checksum);
     }

@@ -23,7 +23,7 @@ import java.util.stream.Collectors;
 record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenants) {
     private static final int SHOWN_MAX = 20;
 
-    /** For a keyspace that is new, comes back, or gets another address. */
+    /** Checks a keyspace that is new, comes back, or gets another address. */
     void checkKeyspace(Keyspace changed) throws RefusedException {
         check(now.with(changed), changed.name());
     }

@@ -3,15 +3,15 @@ package dev.plinth.keyspaces.admin;
 import java.util.Objects;
 
 /**
- * A step in the transfer of a snapshot file, which ends with the SHA-256 of the rest. All steps go
- * to one member, one after the other.
+ * A request for one step of the upload or download of a snapshot file. Such a file ends with the
+ * SHA-256 of all bytes before it. All steps go to the same member, one after the other.
  *
- * @param id the transfer, as its first step has returned it
+ * @param id the ID of the transfer, which its first step has returned
  * @param bytes for {@code UPLOAD}, the size of the file; for a piece, its offset
  * @param data the piece to write, in Base64
  */
 public record Transfer(Action action, String keyspace, String id, long bytes, String data) {
-    /** The first two begin a transfer. */
+    /** The kind of step. {@code UPLOAD} and {@code DOWNLOAD} begin a transfer. */
     public enum Action {
         UPLOAD,
         DOWNLOAD,

@@ -32,10 +32,16 @@ final class Transfers implements AutoCloseable {
     static final int OPEN_MAX = 8;
     static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    /** The least that stays free for the logs and databases of the other keyspaces. */
+    /**
+     * The least disk space that an upload leaves free for the logs and databases of the other
+     * keyspaces.
+     */
     static final long RESERVE_BYTES = 256L << 20;
 
-    /** In Base64, this fits into a message whatever {@code --max-request-bytes} says. */
+    /**
+     * The size of a piece. In Base64, it fits into a message whatever {@code --max-request-bytes}
+     * says.
+     */
     static final int PIECE_BYTES = 256 << 10;
 
     private static final int FOLDER_MODE = 0700;
@@ -48,6 +54,7 @@ final class Transfers implements AutoCloseable {
         void close() throws IOException;
     }
 
+    /** A transfer, and the time of its last use. */
     private record Used(Open transfer, long nanos) {}
 
     private final Disk disk;
@@ -72,7 +79,10 @@ final class Transfers implements AutoCloseable {
         this.log = log;
     }
 
-    /** Fails unless the disk has room for this much, beside the uploads that have begun. */
+    /**
+     * Throws unless the disk has room for this many bytes, in addition to what the unfinished
+     * uploads will need.
+     */
     synchronized void requireRoom(long bytes) throws IOException, RefusedException {
         long promised = 0;
         for (Used used : open.values()) {
@@ -108,7 +118,8 @@ final class Transfers implements AutoCloseable {
         for (Path each : List.of(dataDir.resolve(KeyspaceAdmin.KEYSPACES), folder)) {
             if (!disk.exists(each)) {
                 disk.createDirectory(each, FOLDER_MODE);
-                // A replica's files may later rely on the upper one.
+                // The folder keyspaces must be durable, because replicas may later put their files
+                // into it.
                 disk.syncDirectory(Objects.requireNonNull(each.getParent()));
             }
         }
@@ -160,7 +171,10 @@ final class Transfers implements AutoCloseable {
         return new Transfer.Progress(id, upload.totalBytes(), PIECE_BYTES, "");
     }
 
-    /** Returns an encoded {@link Transfer.Progress}. */
+    /**
+     * Reads the next piece of a download, and returns it in an encoded {@link Transfer.Progress}.
+     * The last piece or a failure ends the download.
+     */
     StringValue read(String id, long offset) throws IOException, RefusedException {
         Download download = findAndMarkUsed(id, Download.class);
         boolean continues = false;
@@ -200,7 +214,7 @@ final class Transfers implements AutoCloseable {
         return kind.cast(used.transfer());
     }
 
-    /** Does nothing if the transfer has ended. */
+    /** Closes a transfer and forgets it, unless it has ended already. */
     synchronized void end(String id) {
         Used used = open.remove(id);
         discard(used == null ? null : used.transfer());

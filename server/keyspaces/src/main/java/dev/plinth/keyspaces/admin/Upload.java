@@ -40,12 +40,15 @@ final class Upload implements Transfers.Open {
         return totalBytes;
     }
 
-    /** Does not wait for a write, which may sync and pause. */
+    /**
+     * Returns the bytes that have yet to arrive. It does not wait for a write, which may sync and
+     * pause.
+     */
     long missingBytes() {
         return missingBytes;
     }
 
-    /** Whether it is complete, and has its checksum. */
+    /** Whether the upload is complete, and its checksum is right. */
     synchronized boolean isVerified() {
         return isVerified;
     }

@@ -1,20 +1,25 @@
 package dev.plinth.keyspaces.catalog;
 
 /**
- * What the cluster has decided about access. It is stored, so that no restriction ends merely
- * because the keyspace that caused it is gone.
+ * The cluster's decisions on which clients the main store admits, and on whether older programs may
+ * be members. The catalog stores them, so that no restriction ends merely because the keyspace that
+ * caused it is gone.
  *
- * <p>Release 0.4.0 ignores it, and would drop it when it writes the main store's names. So it takes
- * effect once all members know it, and from then on it keeps members out that do not.
+ * <p>Release 0.4.0 ignores the policy, and would drop it when it writes the main store's names. So
+ * the policy takes effect only once all members know it, and from then on it keeps out members that
+ * do not.
  */
 public record AccessPolicy(Main main, OlderMembers olderMembers) {
-    /** That of a new cluster, and of every catalog that release 0.4.0 has stored. */
+    /** The policy of a new cluster, and of every catalog that release 0.4.0 has stored. */
     public static final AccessPolicy NONE =
             new AccessPolicy(Main.UNDECIDED, OlderMembers.UNDECIDED);
 
-    /** Whom the main store admits. The order is stored. */
+    /** Which clients the main store admits. The ordinals are stored, so keep the order. */
     public enum Main {
-        /** Only its own client names while any keyspace has some, even a deleted one. */
+        /**
+         * As {@code LISTED} while any keyspace has client names, even a deleted one. Otherwise as
+         * {@code ALL}.
+         */
         UNDECIDED,
         /** Only its own client names. */
         LISTED,
@@ -22,16 +27,22 @@ public record AccessPolicy(Main main, OlderMembers olderMembers) {
         ALL
     }
 
-    /** Whether etcd, and Plinth up to 0.4.0, may run as a member. The order is stored. */
+    /**
+     * Whether etcd, and Plinth up to 0.4.0, may run as a member. The ordinals are stored, so keep
+     * the order.
+     */
     public enum OlderMembers {
-        /** They may, because no names are in use or because one of them may still be a member. */
+        /**
+         * Older programs may be members, because no names are in use or because such a program may
+         * still be a member.
+         */
         UNDECIDED,
         REFUSED,
-        /** An operator has accepted that they admit more clients. */
+        /** An operator has accepted that older members admit clients which the others refuse. */
         ALLOWED
     }
 
-    /** A change of the policy. The order is stored. */
+    /** A change of the policy. The ordinals are stored, so keep the order. */
     public enum Decision {
         ADMIT_LISTED,
         ADMIT_ALL,

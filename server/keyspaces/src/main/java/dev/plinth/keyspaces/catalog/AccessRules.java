@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** Which restrictions a catalog has, and what keeps them from ending without a command. */
+/**
+ * Works out which restrictions of access are in force in a catalog. It also says which keyspaces
+ * and records must stay, so that no restriction ends without an operator's command.
+ */
 public record AccessRules(Catalog catalog) {
     /** Whether the main store admits only the client names that it lists. */
     public boolean guardsMain() {
@@ -22,7 +25,10 @@ public record AccessRules(Catalog catalog) {
         };
     }
 
-    /** Whether a member that ignores names would give the main store to clients of others. */
+    /**
+     * Whether client names or server names decide which store a client gets. A member that ignores
+     * names would then give the main store to the clients of keyspaces.
+     */
     public boolean usesNames() {
         return guardsMain() || live().anyMatch(each -> !each.address().serverNames().isEmpty());
     }
@@ -45,7 +51,10 @@ public record AccessRules(Catalog catalog) {
                         .noneMatch(AccessRules::hasClientNames);
     }
 
-    /** An update during a restore changes both groups. */
+    /**
+     * Whether the two are the same live keyspace, or the old and the new one of a restore. An
+     * update changes the address of both.
+     */
     private static boolean sharesAddress(Keyspace one, Keyspace other) {
         return one.state() != State.DELETED
                 && other.state() != State.DELETED
@@ -58,8 +67,9 @@ public record AccessRules(Catalog catalog) {
     }
 
     /**
-     * A client that only its certificate has led to this keyspace would otherwise get another one
-     * that lists it, such as that for its events.
+     * Whether dropping the record would lead a client to another keyspace. That can happen if only
+     * its certificate has led the client to the expired keyspace, and another keyspace lists the
+     * same name, such as the one for its Kubernetes events.
      */
     private boolean keepsClientFromMoving(Keyspace expired) {
         if (!NameRules.hasOnlyClientNames(expired.address())
@@ -79,7 +89,9 @@ public record AccessRules(Catalog catalog) {
         return expired.address().clientNames().stream().anyMatch(wouldMove);
     }
 
-    /** The policy that a decision leads to. */
+    /**
+     * Returns the policy after a decision, or throws if the keyspaces do not allow the decision.
+     */
     public AccessPolicy decide(AccessPolicy.Decision decision) throws RefusedException {
         Keyspace named = live().filter(AccessRules::hasClientNames).findFirst().orElse(null);
         if (decision == AccessPolicy.Decision.ADMIT_ALL && named != null) {
@@ -91,14 +103,15 @@ public record AccessRules(Catalog catalog) {
         return catalog.policy().after(decision);
     }
 
-    /** The policy that goes with the keyspaces as they are after a change. */
+    /** Returns the stored policy, adjusted to the keyspaces as they are after a change. */
     AccessPolicy settledPolicy() {
         OlderMembers older = catalog.policy().olderMembers();
         Main main = catalog.policy().main();
         if (guardsMain() && main != Main.LISTED) {
             main = older == OlderMembers.UNDECIDED ? Main.UNDECIDED : Main.LISTED;
         }
-        // An etcd may join from now on, so the members must be asked again before the next refusal.
+        // Once no names are in use, an etcd may join, so the members must be asked again before the
+        // next refusal.
         return new AccessPolicy(main, usesNames() ? older : OlderMembers.UNDECIDED);
     }
 

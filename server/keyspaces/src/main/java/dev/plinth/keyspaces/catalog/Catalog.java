@@ -9,14 +9,17 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All keyspaces at one moment. Immutable. A member's copy may be behind, so nothing may be
- * destroyed because it is missing here.
+ * The list of all keyspaces at one moment, with the main store's names and the access policy.
+ * Immutable. A member's copy may be behind, so nothing may be destroyed because it is missing here.
  */
 public final class Catalog {
     /** What commands call the cluster's own store. No keyspace can have this name. */
     public static final String MAIN = "main";
 
-    /** Counts names. Neither a deleted keyspace nor a restore in progress adds one. */
+    /**
+     * The limit of keyspaces with different names. Deleted keyspaces do not count, nor does the new
+     * keyspace of a restore in progress.
+     */
     public static final int KEYSPACES_MAX = 1000;
 
     public static final Catalog EMPTY = new Catalog(List.of(), Address.NONE, Set.of());
@@ -61,7 +64,10 @@ public final class Catalog {
         }
     }
 
-    /** Includes the deleted ones. During a restore, two have the same name and address. */
+    /**
+     * All keyspaces, including the deleted ones. During a restore, two have the same name and
+     * address.
+     */
     public List<Keyspace> keyspaces() {
         return keyspaces;
     }
@@ -71,20 +77,24 @@ public final class Catalog {
         return main;
     }
 
-    /** Members that are about to be removed, and that all keyspaces remove first. */
+    /**
+     * The IDs of the members that are about to be removed from the cluster. The keyspaces remove
+     * their replicas on these members first.
+     */
     public Set<Long> leaving() {
         return leaving;
     }
 
     /**
-     * The latest names that have led to a keyspace, and that none has now. Their clients must not
-     * reach another store instead, unless that lists them.
+     * The retired names: server names and client names that used to lead to a keyspace, and that no
+     * keyspace has now. Only the most recent ones are kept. Their clients must not reach another
+     * store instead, unless that store lists the name.
      */
     public Address retired() {
         return retired;
     }
 
-    /** By {@link ClientRoute#key}. */
+    /** The route fences that wait for confirmations, by {@link ClientRoute#key}. */
     public Map<String, RouteFence> fences() {
         return fences;
     }

@@ -5,11 +5,12 @@ import java.util.Map;
 
 /**
  * What an entry of the main store's log does to the catalog. It may be applied long after it was
- * proposed, and more than once, so {@link CatalogRules} checks everything then.
+ * proposed, and more than once, so {@link CatalogRules} checks all conditions when it is applied.
  */
 public sealed interface CatalogChange {
     /**
-     * Admits a group whose founder has made its files. The founder gets the first assignment.
+     * Adds a keyspace, after its founder has made the first replica's files. The founder gets the
+     * first assignment.
      *
      * @param replacedId the active keyspace that it restores, and whose settings it takes; 0 for
      *     none
@@ -24,22 +25,28 @@ public sealed interface CatalogChange {
             long keepReplacedMillis)
             implements CatalogChange {}
 
+    /** Records the ID of the replica that a member runs for a keyspace. */
     record Assign(long clusterId, long memberId, long replicaId) implements CatalogChange {}
 
     /**
-     * A replica votes in its group, and no voter there belongs to a member that has left. This
-     * confirms its assignment, and drops the assignments of those members.
+     * Reports that a replica is a voter of its group, and that no voter there belongs to a member
+     * that has left. This confirms its assignment, and drops the assignments of those members.
      */
     record Vote(long clusterId, long memberId, long replicaId) implements CatalogChange {}
 
     /** Ends a creation, and deletes the keyspace that had the name so far. */
     record Activate(long clusterId, long nowMillis) implements CatalogChange {}
 
+    /**
+     * Sets the address and quota of a keyspace, or the names of the main store. It is refused
+     * unless the address is still {@code before}.
+     */
     record Update(String name, Address before, Address after, long quotaBytes)
             implements CatalogChange {}
 
     /**
-     * Stops the replicas, which keep their files.
+     * Marks a keyspace as deleted. Its replicas stop, and keep their files until {@code
+     * keepUntilMillis}.
      *
      * @param isOnlyIfCreating for a member that gives up a creation, which may have ended meanwhile
      */
@@ -51,14 +58,22 @@ public sealed interface CatalogChange {
     /** Makes a deletion final, unless the keyspace has been deleted anew with another time. */
     record Expire(long clusterId, long keepUntilMillis) implements CatalogChange {}
 
-    /** A member has no files of an expired keyspace. The last one removes its record. */
+    /**
+     * Reports that a member has deleted its files of an expired keyspace. The last such report
+     * removes the keyspace's record.
+     */
     record Release(long clusterId, long memberId) implements CatalogChange {}
 
+    /** Marks a member as leaving the cluster, or withdraws that mark. */
     record Leave(long memberId, boolean isLeaving) implements CatalogChange {}
 
-    /** A member has this many entries on its disk, and its connections follow them. */
+    /**
+     * Confirms route fences: a member has stored the catalog's entries up to {@code serial}
+     * durably, and routes its connections by them.
+     */
     record Confirm(long memberId, long serial) implements CatalogChange {}
 
+    /** Changes the access policy. */
     record Decide(AccessPolicy.Decision decision) implements CatalogChange {
         public static final Decide REFUSAL = new Decide(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS);
     }
@@ -66,7 +81,10 @@ public sealed interface CatalogChange {
     /** Changes nothing, but shows the others how many entries the proposer has applied. */
     record Compare(Wish wish) implements CatalogChange {}
 
-    /** What the proposer wants from members that have applied more. The order is stored. */
+    /**
+     * What the proposer wants from members that have applied more entries: nothing, a {@link
+     * Compare} or a {@link Copy}. The ordinals are stored, so keep the order.
+     */
     enum Wish {
         NOTHING,
         COMPARISON,
@@ -76,7 +94,8 @@ public sealed interface CatalogChange {
     /**
      * The proposer's whole catalog, for members that have missed entries.
      *
-     * @param isBest whether all members have missed some, so that they must agree on this one
+     * @param isBest whether all members have missed entries, so that they must agree on this copy,
+     *     which is the most complete one
      */
     record Copy(Map<String, ByteString> rows, boolean isBest) implements CatalogChange {}
 }

@@ -14,7 +14,10 @@ import java.util.TreeSet;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** The catalog in memory. Each change writes only the rows that it affects. Not thread-safe. */
+/**
+ * The mutable form of the catalog, which {@link CatalogRules} changes. It is in memory, and each
+ * change writes only the rows that it affects. Not thread-safe.
+ */
 final class CatalogContent {
     /** Beyond this number, the oldest retired names that no record has are forgotten. */
     static final int RETIRED_MAX = 4096;
@@ -51,7 +54,7 @@ final class CatalogContent {
         this.onKeyspace = onKeyspace;
     }
 
-    /** Takes in a row that is stored already. */
+    /** Loads a stored row into memory. */
     void read(String key, ByteString value) throws IOException {
         CatalogEncoding.In in = new CatalogEncoding.In(value);
         if (key.startsWith(KEYSPACE)) {
@@ -62,7 +65,7 @@ final class CatalogContent {
             policy = in.policy();
         } else if (key.startsWith(LEAVING)) {
             long member = in.number();
-            // After a restore, nobody is removing that member.
+            // A mark with another cluster ID is from before a restore, and no longer counts.
             if (in.number() == homeId) {
                 leaving.add(member);
             }
@@ -131,7 +134,7 @@ final class CatalogContent {
         return fences;
     }
 
-    /** One that waits for nobody has ended. */
+    /** Stores a route fence, or deletes it if it waits for no member. */
     void setFence(String key, RouteFence fence) {
         if (fence.members().isEmpty()) {
             fences.remove(key);
@@ -187,6 +190,7 @@ final class CatalogContent {
         }
     }
 
+    /** Adds these names to {@link Catalog#retired}. */
     void retire(Address names) {
         long number = retired.isEmpty() ? 0 : Collections.max(retired.values()) + 1;
         for (String key : keys(names)) {
@@ -197,8 +201,9 @@ final class CatalogContent {
     }
 
     /**
-     * A forgotten name is admitted wherever strangers are, so only an operator's command calls
-     * this. A name that a deleted keyspace has stays, or that would happen when it expires.
+     * Forgets the oldest retired names beyond the limit. A client with a forgotten name is admitted
+     * like any unknown client, so only an operator's command calls this. The names of deleted
+     * keyspaces stay, because their clients would otherwise gain access when the record expires.
      */
     void forgetOldestRetired() {
         if (retired.size() <= RETIRED_MAX) {
@@ -212,6 +217,7 @@ final class CatalogContent {
                 .forEach(oldest -> forget(oldest.getKey()));
     }
 
+    /** Removes names from the retired ones, because a keyspace has them again. */
     void reuse(Address names) {
         keys(names).forEach(this::forget);
     }

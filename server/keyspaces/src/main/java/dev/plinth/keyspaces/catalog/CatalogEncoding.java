@@ -14,10 +14,10 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The bytes of changes and rows. They begin with the format's number, followed by protobuf's
- * varints and strings without tags. A list begins with its size. Logs and databases contain these
- * bytes, so any difference needs a new number. Only fields at the end may be added, which earlier
- * releases do not read.
+ * Encodes and decodes the catalog's changes and rows. The bytes begin with the format's number,
+ * followed by protobuf's varints and strings without tags. A list begins with its size. Logs and
+ * databases contain these bytes, so any difference needs a new number. Only fields at the end may
+ * be added, which earlier releases do not read.
  */
 final class CatalogEncoding {
     static final int FORMAT = 1;
@@ -119,6 +119,8 @@ final class CatalogEncoding {
     }
 
     /**
+     * Encodes the row of a keyspace.
+     *
      * @param homeId the main store's cluster ID, by which a restored one recognizes an orphan
      */
     static ByteString encode(Keyspace keyspace, long homeId) {
@@ -139,6 +141,7 @@ final class CatalogEncoding {
                 .numbers(keyspace.origin().keepReplacedMillis(), keyspace.isOrphan() ? 0 : homeId)
                 .ids(keyspace.origin().learners());
         if (!keyspace.origin().unconfirmed().isEmpty()) {
+            // The 0 ends the list of learners.
             out.numbers(0).ids(keyspace.origin().unconfirmed());
         }
         return out.bytes();
@@ -159,6 +162,7 @@ final class CatalogEncoding {
                         in.flag(), in.number(), in.number() != homeId, in.ids(), in.ids()));
     }
 
+    /** Writes the format's number, and then the fields in the order of the calls. */
     static final class Out {
         private interface Write {
             void run() throws IOException;
@@ -237,6 +241,7 @@ final class CatalogEncoding {
         }
     }
 
+    /** Checks the format's number, and then reads the fields that {@link Out} has written. */
     static final class In {
         private final CodedInputStream in;
 
@@ -294,7 +299,8 @@ final class CatalogEncoding {
         }
 
         /**
-         * A list of member IDs needs no size. It ends with the bytes, or with 0, which is no ID.
+         * Reads a list of member IDs, which has no size in front. It ends with the bytes, or with
+         * 0, which is no ID.
          */
         Set<Long> ids() throws IOException {
             Set<Long> numbers = new TreeSet<>();

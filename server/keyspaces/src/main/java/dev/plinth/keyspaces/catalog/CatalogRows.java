@@ -9,7 +9,10 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 
-/** Where the catalog is stored. A row is written together with the index of its entry. */
+/**
+ * The rows of the main store's database in which the catalog is stored. A row becomes durable
+ * together with the index of the log entry that has written it.
+ */
 public interface CatalogRows {
     /**
      * Begins the key of each row in bucket {@code cluster}. etcd and earlier releases keep such
@@ -17,7 +20,7 @@ public interface CatalogRows {
      */
     String PREFIX = "plinthCatalog/";
 
-    /** By their keys, without the prefix. */
+    /** Returns all rows by their keys, without the prefix. */
     Map<String, ByteString> all();
 
     void put(String key, ByteString value);

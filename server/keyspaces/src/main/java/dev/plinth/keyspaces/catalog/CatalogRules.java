@@ -17,8 +17,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What each change does. The result depends only on the change, the catalog and the members, which
- * are the same everywhere at the same entry. A refused change has no effect.
+ * Checks and applies each {@link CatalogChange}. The result depends only on the change, the catalog
+ * and the members, which are the same everywhere at the same entry. A refused change has no effect.
  */
 final class CatalogRules {
     /** Bounds the catalog, and the files that deleted keyspaces keep. */
@@ -33,7 +33,9 @@ final class CatalogRules {
     }
 
     /**
-     * @param serial the number of its entry
+     * Applies a change, and fences the routes that it moves to another store.
+     *
+     * @param serial the number of its entry among the catalog's entries
      */
     void apply(CatalogChange change, long serial) throws RefusedException {
         RouteFenceRules fences = new RouteFenceRules(content, members.members().keySet());
@@ -60,7 +62,10 @@ final class CatalogRules {
         }
     }
 
-    /** The other changes are frequent, and should not cost a pass over all keyspaces. */
+    /**
+     * Whether a change can affect the access policy. The other changes are frequent, and should not
+     * cost a pass over all keyspaces.
+     */
     private static boolean mayChangeAccess(CatalogChange change) {
         return switch (change) {
             case CatalogChange.Create _,
@@ -170,6 +175,7 @@ final class CatalogRules {
         }
     }
 
+    /** Records a member's replica ID, unless the catalog has a later one for that member. */
     private void assignment(CatalogChange.Assign change) throws RefusedException {
         Keyspace keyspace = existing(change.clusterId());
         if (keyspace.state() == State.DELETED || keyspace.isOrphan()) {
@@ -193,7 +199,8 @@ final class CatalogRules {
         Map<Long, Long> assignments = new HashMap<>(keyspace.assignments());
         assignments.put(member, replica);
         Set<Long> unconfirmed = new HashSet<>(keyspace.origin().unconfirmed());
-        // The end of a creation proves the votes of the cluster's voters.
+        // A new assignment is unconfirmed until its Vote. A voter of the cluster needs none during
+        // a creation, because the creation ends only once its replica votes.
         if (!assignments.equals(keyspace.assignments())
                 && (isLearner || keyspace.state() == State.ACTIVE)) {
             unconfirmed.add(member);
@@ -279,7 +286,10 @@ final class CatalogRules {
         }
     }
 
-    /** Its group follows no later promotion, so this notes who has no vote in it. */
+    /**
+     * Returns the record of a keyspace after its deletion. The stopped group will not follow later
+     * promotions in the cluster, so the record notes which members have no vote in it.
+     */
     private Keyspace deleted(Keyspace keyspace, long keepUntilMillis) {
         Keyspace deleted = keyspace.with(State.DELETED, Math.max(1, keepUntilMillis));
         if (keyspace.state() == State.DELETED) {
@@ -294,6 +304,7 @@ final class CatalogRules {
         return deleted.withOrigin(keyspace.isOrphan(), learners).withUnconfirmed(unconfirmed);
     }
 
+    /** Retires those of these names that no live keyspace has. */
     private void retireUnused(Address names) {
         List<String> servers = new ArrayList<>(names.serverNames());
         List<String> clients = new ArrayList<>(names.clientNames());
@@ -322,9 +333,9 @@ final class CatalogRules {
     }
 
     /**
-     * A group that comes back without a majority would block all removals of members. So this
-     * counts each assignment that may have a vote, and relies only on those that are known to have
-     * one.
+     * Refuses an undelete unless the group will have a majority. A group that comes back without a
+     * majority would block all removals of members. So this counts each assignment that may have a
+     * vote, and relies only on those that are known to have one.
      */
     private void checkMajority(Keyspace keyspace) throws RefusedException {
         List<Long> assigned = new ArrayList<>(keyspace.assignments().keySet());
@@ -393,7 +404,10 @@ final class CatalogRules {
         }
     }
 
-    /** The groups may have removed a member before its removal was withdrawn. */
+    /**
+     * Marks a member's assignments as unconfirmed, because the groups may have removed its replicas
+     * before its removal was withdrawn.
+     */
     private void doubtVotesOf(long member) {
         for (Keyspace each : live()) {
             if (!each.isOrphan() && each.assignments().containsKey(member)) {
@@ -412,6 +426,7 @@ final class CatalogRules {
         return member;
     }
 
+    /** Returns a member of the cluster, or throws if it is unknown or leaving. */
     private ClusterMember staying(long id) throws RefusedException {
         if (content.leaving().contains(id)) {
             throw refused("member " + MemberIds.text(id) + " is leaving the cluster");

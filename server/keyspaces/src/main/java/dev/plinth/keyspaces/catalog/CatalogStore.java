@@ -14,13 +14,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * This member's copy of the catalog. The main store's apply loop changes it, and any thread reads.
  *
- * <p>A member misses entries while it runs an earlier release, or if it gets a snapshot from one
- * that has. So each copy counts the entries that it has applied or refused, and each entry has the
- * count of its proposer. A member that finds a higher count than its own is behind, until it gets a
- * {@link CatalogChange.Copy}. The log cannot help it, because its database is past these entries.
+ * <p>A member misses entries while it runs an earlier release, or if it gets a snapshot from a
+ * member that has missed them. So each copy counts the entries that it has applied or refused, and
+ * each entry has the count of its proposer. A member that finds a higher count than its own is
+ * behind, until it gets a {@link CatalogChange.Copy}. The log cannot help it, because its database
+ * is past these entries.
  */
 public final class CatalogStore implements ExtensionChange {
-    /** Called on the apply loop. It must not block. */
+    /** Hears of the changes of the catalog. It is called on the apply loop, and must not block. */
     public interface Listener {
         void keyspaceChanged(long clusterId);
 
@@ -33,7 +34,10 @@ public final class CatalogStore implements ExtensionChange {
         /** The whole content is new. */
         void replaced();
 
-        /** A member that has applied fewer entries wants something, or this one is behind. */
+        /**
+         * A member that has applied fewer entries has this wish. {@code NOTHING} also reports that
+         * this member is behind.
+         */
         void compared(CatalogChange.Wish wish);
     }
 
@@ -106,7 +110,7 @@ public final class CatalogStore implements ExtensionChange {
         List.copyOf(content.leaving()).forEach(member -> content.setLeaving(member, false));
     }
 
-    /** Only for a database that no member has open. */
+    /** Returns the content for direct changes. Only for a database that no member has open. */
     synchronized CatalogContent content() {
         return content;
     }
@@ -138,7 +142,8 @@ public final class CatalogStore implements ExtensionChange {
                     stamped.change() instanceof CatalogChange.Copy copy
                             && adopt(copy, stamped.serial());
         } catch (IOException e) {
-            // A later release has made it, and this member misses it like any earlier release.
+            // A later release has proposed the change, and this member misses it like any earlier
+            // release.
             known++;
             writeCounts();
             listener.compared(CatalogChange.Wish.NOTHING);
@@ -173,7 +178,11 @@ public final class CatalogStore implements ExtensionChange {
         }
     }
 
-    /** If entries came between the making of the copy and now, this member remains behind. */
+    /**
+     * Replaces the catalog with a copy, if this member needs it, and returns whether it did. If the
+     * log has entries between the making of the copy and the copy itself, this member remains
+     * behind.
+     */
     private boolean adopt(CatalogChange.Copy copy, long copySerial) throws IOException {
         if (copySerial <= serial && !(copy.isBest() && isBehind())) {
             return false;
@@ -283,7 +292,7 @@ public final class CatalogStore implements ExtensionChange {
     /**
      * The catalog that some rows describe, such as those in a backup.
      *
-     * @param stored as in {@link CatalogRows#all}
+     * @param stored the rows by their keys, without {@link CatalogRows#PREFIX}
      */
     public static Catalog catalogOf(Map<String, ByteString> stored) throws IOException {
         CatalogContent content =

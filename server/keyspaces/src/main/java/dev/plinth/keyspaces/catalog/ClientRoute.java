@@ -3,9 +3,9 @@ package dev.plinth.keyspaces.catalog;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** One of the things by which a connection chooses its store. */
+/** A port, a TLS server name or a client name, by which a connection chooses its store. */
 public record ClientRoute(Kind kind, String name) {
-    /** The texts are part of the stored keys. */
+    /** The kind of route. The texts are part of stored keys, and must not change. */
     public enum Kind {
         PORT("port "),
         SERVER_NAME("server name "),

@@ -6,7 +6,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * One raft group. A restore replaces it with another one of the same name.
+ * The catalog's record of a keyspace, which is one raft group. A restore replaces it with a new
+ * group of the same name.
  *
  * @param clusterId identifies the group for good; it is never used again
  * @param founderId the member that began the group as its only voter
@@ -35,11 +36,11 @@ public record Keyspace(
     }
 
     /**
-     * How a keyspace came to be.
+     * The facts about a keyspace's past that a restore or an undelete needs.
      *
      * @param wasActive whether its creation has ended
      * @param keepReplacedMillis how long the keyspace that it replaces keeps its files
-     * @param isOrphan see {@link Keyspace#isOrphan}
+     * @param isOrphan whether the main store was restored without this keyspace's replicas
      * @param learners the members with an assignment that were learners when it was last deleted
      * @param unconfirmed the members with an assignment that may have no vote, until their {@link
      *     CatalogChange.Vote}
@@ -159,7 +160,10 @@ public record Keyspace(
                 origin);
     }
 
-    /** The active keyspace with these settings, of which each of these members has a replica. */
+    /**
+     * Returns the record of the keyspace that a restore of the whole cluster makes from this one.
+     * It is active, has the same settings, and has a replica on each of these members.
+     */
     Keyspace restoredAs(long newClusterId, Set<Long> members) {
         return new Keyspace(
                 name,

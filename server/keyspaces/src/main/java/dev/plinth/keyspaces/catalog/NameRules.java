@@ -8,7 +8,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** The rules for names and addresses. */
+/** Checks the names of keyspaces, and their ports, server names and client names. */
 public final class NameRules {
     /** Keeps a copy of the whole catalog small enough for one entry. */
     private static final int ADDRESS_BYTES_MAX = 1024;
@@ -70,7 +70,7 @@ public final class NameRules {
         }
     }
 
-    /** Returns the size of the names. */
+    /** Refuses a list with duplicates, and returns the total size of the names in bytes. */
     private static int checkList(List<String> names) throws RefusedException {
         HashSet<String> seen = new HashSet<>();
         int bytes = 0;
@@ -112,6 +112,7 @@ public final class NameRules {
         return address.port() == 0 && address.serverNames().isEmpty();
     }
 
+    /** Quotes a name for an error message, shortened and without control characters. */
     static String quoted(String text) {
         String start =
                 text.length() > QUOTED_LENGTH_MAX

@@ -3,9 +3,10 @@ package dev.plinth.keyspaces.catalog;
 import java.util.Set;
 
 /**
- * A {@link ClientRoute} has moved to another store. A member that has missed this still leads it to
- * the earlier one, so it serves nobody until every member has confirmed the move. Members that join
- * later need not, because they serve only after an entry of their own.
+ * Blocks a {@link ClientRoute} that has moved to another store. A member that has missed the move
+ * would still lead the route's clients to the earlier store. So the route serves nobody until every
+ * member has confirmed the move. Members that join later need not confirm it, because they serve
+ * clients only after they have applied a later entry of their own.
  *
  * @param serial the number of the entry that has moved it
  * @param members those that have yet to confirm it

@@ -11,8 +11,8 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Begins and ends each {@link RouteFence}. A route's owner is a keyspace's cluster ID, or a
- * constant.
+ * Begins and ends each {@link RouteFence}. The owner of a route is the store that it leads to: a
+ * keyspace's cluster ID, {@code MAIN} or {@code NOBODY}.
  *
  * @param members the IDs of all members
  */
@@ -43,6 +43,8 @@ record RouteFenceRules(CatalogContent content, Set<Long> members) {
     }
 
     /**
+     * Fences each route that an entry has given to another store.
+     *
      * @param before the {@link #owners} before the entry with this serial
      */
     void fenceMoved(Map<ClientRoute, Long> before, long serial) {
@@ -54,7 +56,10 @@ record RouteFenceRules(CatalogContent content, Set<Long> members) {
         });
     }
 
-    /** A deleted keyspace owns what no other has, so that undeleting it needs only the quorum. */
+    /**
+     * Returns the owner of a route. A deleted keyspace still owns the routes that no other store
+     * has. Undeleting it then moves no route, and needs only a quorum instead of all members.
+     */
     private long owner(ClientRoute route) {
         if (route.isIn(content.main())) {
             return MAIN;
@@ -79,7 +84,10 @@ record RouteFenceRules(CatalogContent content, Set<Long> members) {
         return some.isEmpty() ? all : some;
     }
 
-    /** Also ends the wait for members that have left. */
+    /**
+     * Records a member's confirmation in the fences. They also stop waiting for members that have
+     * left.
+     */
     void confirm(CatalogChange.Confirm change) {
         Map.copyOf(content.fences())
                 .forEach((key, fence) -> {

@@ -18,7 +18,10 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** The catalog in a main store's database that no member has open, such as a snapshot. */
+/**
+ * Reads and restores the catalog in a main store's database that no member has open, such as a
+ * snapshot.
+ */
 public final class StoredCatalog {
     private StoredCatalog() {}
 

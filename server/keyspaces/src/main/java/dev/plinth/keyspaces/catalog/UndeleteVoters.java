@@ -4,10 +4,12 @@ import dev.plinth.server.state.cluster.Quorum;
 import java.util.function.LongPredicate;
 
 /**
- * The voters with which a deleted keyspace would come back.
+ * Counts the voters that a deleted keyspace would have after an undelete, to see whether its group
+ * could elect a leader.
  *
- * @param all the assignments that may have a vote and could be missed
- * @param able those of them that are known to have a vote, and can run
+ * @param all the number of replicas that the group may count as voters. A replica that can run but
+ *     may have no vote is left out, because it would only help
+ * @param able the number of those that are known to have a vote, and can run
  */
 public record UndeleteVoters(int all, int able) {
     /**

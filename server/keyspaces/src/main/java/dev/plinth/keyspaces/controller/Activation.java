@@ -14,17 +14,23 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells the catalog who votes in a group. That ends a creation, which is given up if it never can
- * end. Later, it decides whether a deleted keyspace can come back.
+ * Tells the catalog which replicas of one keyspace are voters. For a new keyspace, it proposes the
+ * activation once the replicas vote, or the deletion if the creation can never finish. For an
+ * active keyspace, it confirms this member's vote, on which a later undelete relies.
  */
 final class Activation {
-    /** The founder activates at once. The others step in if it has stopped. */
+    /**
+     * How long the other members wait before they propose the activation. The founder proposes it
+     * at once, but may have stopped.
+     */
     private static final long DEPUTY_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     /** How long a restore waits for the last voters before it ends without them. */
     private static final long ABSENT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-    /** How long the others have to finish without members that have left the cluster. */
+    /**
+     * How long a creation may go on after its founder or most of its voters have left the cluster.
+     */
     private static final long ABANDONED_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     private static final long KEEP_MILLIS = TimeUnit.HOURS.toMillis(24);
@@ -50,7 +56,10 @@ final class Activation {
                 .toList();
     }
 
-    /** Returns whether it has proposed something. */
+    /**
+     * Activates a keyspace that is being created, or gives its creation up, if it is time for that.
+     * Returns whether it has proposed a change.
+     */
     boolean step(Keyspace keyspace, @Nullable Replica replica, boolean isDefective) {
         if (keyspace.state() != Keyspace.State.CREATING || !context.catalogSync().isCurrent()) {
             return false;
@@ -87,7 +96,11 @@ final class Activation {
         return false;
     }
 
-    /** A removal does not wait for a group that is being created and has no leader. */
+    /**
+     * Whether most of the group's voters are on members that stay in the cluster. They may not be,
+     * because the removal of a member does not wait for a group that is being created and has no
+     * leader.
+     */
     private boolean keepsMajority(Replica replica) {
         return hasMajority(context.state().group(replica), staying());
     }
@@ -99,8 +112,9 @@ final class Activation {
     }
 
     /**
-     * A restore needs only most voters, and the others join its group when they are back. It waits
-     * for one that has an assignment, because the catalog then counts on its vote.
+     * Whether this is a restore that may end without the missing members. A restore needs only most
+     * voters, and the others join its group when they are back. But it waits for a member that has
+     * an assignment, because the catalog then counts on its vote.
      */
     private boolean mayEndWithout(List<ClusterMember> missing, Keyspace keyspace) {
         Keyspace serving = context.store().catalog().byName(keyspace.name());
@@ -117,8 +131,9 @@ final class Activation {
     }
 
     /**
-     * Each new voter speaks for itself, and the leader for the members that have left. This only
-     * reads what the replica knows, so a quiescent group does not wake.
+     * Proposes a {@link CatalogChange.Vote} if the catalog needs one. A new voter confirms its own
+     * vote, and the leader reports that former members no longer vote. This only reads what the
+     * replica knows, so a quiescent group does not wake.
      */
     void confirmVote(Keyspace keyspace, Replica replica) {
         Set<Long> members = context.main().members().members().keySet();
@@ -141,7 +156,11 @@ final class Activation {
         return members.stream().anyMatch(member -> ReplicaIds.isOn(replicaId, member));
     }
 
-    /** A keyspace that is being created does not keep the cluster from removing its voters. */
+    /**
+     * Whether the founder or most voters of the group left the cluster too long ago. That can
+     * happen because a keyspace that is being created does not keep the cluster from removing
+     * members.
+     */
     private boolean isAbandoned(Keyspace keyspace, @Nullable Replica replica) {
         Set<Long> members = context.main().members().members().keySet();
         if (members.contains(keyspace.founderId())
@@ -153,7 +172,10 @@ final class Activation {
         return operations.isOver(abandonedSinceNanos + ABANDONED_NANOS);
     }
 
-    /** A replica that waits for its first snapshot knows no voters. */
+    /**
+     * Whether most voters are on these members. Also true if the replica knows no voters yet,
+     * because it waits for its first snapshot.
+     */
     private static boolean hasMajority(GroupView group, Set<Long> members) {
         return group.voters().isEmpty()
                 || Quorum.isMajority(group.voters(), id -> isOnAny(id, members));

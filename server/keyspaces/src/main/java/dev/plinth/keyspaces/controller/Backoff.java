@@ -2,7 +2,9 @@ package dev.plinth.keyspaces.controller;
 
 import java.util.concurrent.TimeUnit;
 
-/** Pauses that double after each failure. */
+/**
+ * Exponential backoff: the pause before a retry, in nanoseconds, doubles from 100 ms up to 30 s.
+ */
 final class Backoff {
     private static final long FIRST_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long LAST_NANOS = TimeUnit.SECONDS.toNanos(30);

@@ -10,12 +10,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a member tells the controllers of the others.
+ * A member's response to another member's {@link CatalogSurvey}, which may ask about one keyspace.
  *
- * @param clusterId that of its main store
+ * @param clusterId the cluster ID of its main store
  * @param serial how many entries its copy of the catalog has seen
  * @param wallMillis what its clock shows
- * @param followsPolicy false for release 0.4.0
+ * @param followsPolicy whether it enforces the access policy, which release 0.4.0 does not
  * @param lacksFiles whether the keyspace in question is deleted, and has no usable files there
  * @param group null unless a replica of the keyspace in question serves there
  */

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * keyspace. It also says why a member is silent, because an operator's change may have to be
  * refused for that. It wakes no group.
  *
- * <p>Hundreds of keyspaces may make one at once, so a report is small. The package {@code
+ * <p>Hundreds of keyspaces may make a survey at once, so a report is small. The package {@code
  * membership} has a survey of all groups instead.
  *
  * @param silences for each member without a report, its name and the reason
@@ -29,7 +29,10 @@ import org.jspecify.annotations.Nullable;
 record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
     static final CatalogSurvey NOBODY = new CatalogSurvey(List.of(), List.of());
 
-    /** Never fails. */
+    /**
+     * Asks all other members about the keyspace with this cluster ID, or about none with 0. The
+     * result never fails: a member that cannot be asked counts as silent.
+     */
     static CompletionStage<CatalogSurvey> make(MainStore main, CatalogPeers peers, long clusterId) {
         return make(main, peers, clusterId, new CompletableFuture<>());
     }
@@ -50,6 +53,7 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
         return all;
     }
 
+    /** Asks one member. It tries the member's peer URLs in turn, from the index {@code url} on. */
     static CompletionStage<CatalogSurvey> ask(
             MainStore main, CatalogPeers peers, long clusterId, ClusterMember member, int url) {
         if (url == member.peerUrls().size()) {
@@ -118,8 +122,8 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
     }
 
     /**
-     * The view of a leader whose followers can do without this member's replica; null if there is
-     * none. Such a leader has all that was committed, so this member's files can go.
+     * Returns the view of a leader that has a majority without this member's replica; null if there
+     * is none. Such a leader has all committed entries, so this member's files are not needed.
      */
     @Nullable GroupView leaderWithout(long ownId) {
         return groups().filter(group -> leadsWithout(group, ownId)).findFirst().orElse(null);
@@ -134,7 +138,10 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
                 && new ReplicaRemovalRules(leader.voters(), follows).isDispensable(ownId);
     }
 
-    /** Whether the clocks of most voters have reached a time that this member's has. */
+    /**
+     * Whether the clocks of most voters have reached this time. The caller has checked this
+     * member's clock.
+     */
     boolean isTimeReached(long wallMillis, MainStore main) {
         List<Long> voters = main.members().confState().voters();
         Stream<Long> others =
@@ -147,8 +154,8 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
     }
 
     /**
-     * Lengthens a time to keep files by as much as this member's clock is behind the middle one,
-     * because the others decide when that time is over.
+     * Lengthens a time to keep files by as much as this member's clock is behind the median of all
+     * clocks, because the others decide when that time is over.
      */
     long allowingForLag(long keepMillis, long ownMillis) {
         List<Long> clocks =
@@ -172,8 +179,8 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
     }
 
     /**
-     * An ID that this member has never had. The group is asked too, because a restore may have
-     * taken the catalog back.
+     * Returns a replica ID that this member has never had in the keyspace. The group is asked too,
+     * because a restore may have taken the catalog back.
      */
     long nextId(long memberId, List<Long> ownIds) {
         Stream<Long> known =

@@ -12,9 +12,11 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Finds out whether this member's catalog is complete, and completes those of the others; see
- * {@link CatalogStore}. A member compares after its start and after a snapshot. The others show
- * their counts when one has started, because a member that has missed everything has no controller.
+ * Finds out whether this member's catalog has missed entries, and sends copies to members that
+ * have. {@link CatalogStore} explains how counts of entries show that. A member compares its count
+ * with those of the others after its start and after a snapshot. The others also propose their
+ * counts whenever a member has started, because a member that has missed all entries runs no
+ * controller, and so would not ask.
  */
 final class CatalogSync {
     /** Time for the others to say that this member is behind. */
@@ -80,7 +82,7 @@ final class CatalogSync {
             log.info("the list of keyspaces is complete again");
         }
         if (owesCopy) {
-            // Whoever needs it asks again.
+            // A failure needs no retry, because a member that still needs the copy asks again.
             owesCopy = false;
             await(main.propose(copy(false)), () -> {}, () -> {});
         } else if (needsCheck) {
@@ -91,6 +93,7 @@ final class CatalogSync {
         }
     }
 
+    /** Asks the other members to object if they have applied more entries than this one. */
     private void check() {
         needsCheck = false;
         // A cluster that has never had a keyspace gets no entry.
@@ -105,6 +108,10 @@ final class CatalogSync {
                 () -> needsCheck = true);
     }
 
+    /**
+     * Asks for a copy of the catalog. Every fourth time, it checks instead whether any member has a
+     * better one.
+     */
     private void wish() {
         if (wishes++ == 0) {
             log.warn("this member has missed changes of the list of keyspaces; asking for a copy");
@@ -121,7 +128,10 @@ final class CatalogSync {
         tasks.then(asked, _ -> pause.run(), _ -> pause.run());
     }
 
-    /** The members that had the missing changes may have left the cluster. */
+    /**
+     * Proposes this member's catalog for all, if no member has applied more entries. The members
+     * that had the missing changes may have left the cluster.
+     */
     private void offerIfBest(CatalogSurvey survey) {
         long serial = store.serial();
         if (store.isBehind()

@@ -9,10 +9,10 @@ import dev.plinth.walio.io.Clock;
 import java.util.function.LongConsumer;
 
 /**
- * What the parts of the controller share.
+ * The objects that the parts of the {@link ReplicaController} share.
  *
- * @param files for work on the replicas' files
- * @param surveys for questions that many keyspaces may have at once
+ * @param files limits the concurrent work on the replicas' files
+ * @param surveys limits the concurrent surveys, which many keyspaces may need at once
  * @param enqueue makes the controller look at a keyspace in this turn
  */
 record ControllerContext(
@@ -49,7 +49,7 @@ record ControllerContext(
         return host.log();
     }
 
-    /** Whether a later replica of this member has the assignment. */
+    /** Whether the catalog assigns this member a later replica than this one. */
     boolean isOutdated(long replicaId, Keyspace keyspace) {
         long member = memberId();
         return ReplicaIds.generation(replicaId, member)

@@ -7,9 +7,14 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 
 /**
- * What has happened since the controller's last turn. It exists before the controller. Any thread.
+ * Collects the events that the {@link ReplicaController} handles in its next turn, and wakes it.
+ * This object exists before the controller does, and also on members that never start one.
+ * Thread-safe.
  */
 public final class ControllerEvents implements CatalogStore.Listener {
+    /**
+     * The events that concern no single keyspace. Each is set by one of the listener methods below.
+     */
     enum Kind {
         REPLACED,
         CLUSTER,
@@ -37,7 +42,10 @@ public final class ControllerEvents implements CatalogStore.Listener {
     private Batch batch = new Batch();
     private volatile Runnable waker = () -> {};
 
-    /** The waker may run on the apply loop, and must not block. */
+    /**
+     * Sets the action that each event runs to wake or start the controller. It may run on the apply
+     * loop, and must not block.
+     */
     public void wakeWith(Runnable newWaker) {
         waker = newWaker;
         wake();

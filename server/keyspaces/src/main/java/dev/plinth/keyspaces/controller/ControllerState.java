@@ -25,7 +25,11 @@ import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** What the controller publishes. It works without one, and then has no replicas. */
+/**
+ * The state of this member's keyspaces: the catalog, the running replicas, and why the others do
+ * not run. The {@link ReplicaController} updates it, and other threads read it. It also works
+ * before a controller has started, and then has no replicas.
+ */
 public final class ControllerState implements LocalKeyspaces {
     static final String BEHIND =
             "this member has missed changes of the list of keyspaces while it ran an earlier release,"
@@ -49,7 +53,8 @@ public final class ControllerState implements LocalKeyspaces {
     /**
      * Creates the view of a member.
      *
-     * @param groups {@link GroupView#of}, unless the replicas are no real ones
+     * @param groups reads a replica's view of its group: {@link GroupView#of}, except in tests with
+     *     fake replicas
      */
     public ControllerState(
             CatalogStore store, MainStore main, Clock clock, Function<Replica, GroupView> groups) {
@@ -103,7 +108,10 @@ public final class ControllerState implements LocalKeyspaces {
         starting = isStarting;
     }
 
-    /** A client of another member waits for a keyspace, which needs this member's replica. */
+    /**
+     * Notes that a client of another member waits for a keyspace, which needs this member's
+     * replica.
+     */
     public void peerWaits(long clusterId) {
         if (catalog().byClusterId(clusterId) != null) {
             demands.addPeer(clusterId);
@@ -171,7 +179,10 @@ public final class ControllerState implements LocalKeyspaces {
                 replica != null && serves ? groups.apply(replica) : null);
     }
 
-    /** A copy that is behind would report another result than the cluster's. */
+    /**
+     * Proposes a change of the catalog. This fails while the member's copy is behind, because that
+     * copy could give another result than those of the other members.
+     */
     CompletionStage<Void> change(CatalogChange change) {
         return store.isBehind()
                 ? CompletableFuture.failedStage(RefusedException.unmapped(BEHIND))
@@ -179,7 +190,7 @@ public final class ControllerState implements LocalKeyspaces {
     }
 
     /**
-     * Call this before the controller's first turn.
+     * Connects the routing of clients. Call this before the controller's first turn.
      *
      * @param settled completes when the open connections follow the catalog as it is then
      */
@@ -224,6 +235,7 @@ public final class ControllerState implements LocalKeyspaces {
         }
     }
 
+    /** Tells the listeners that these replicas have changed, and that anything else may have. */
     void announce(Collection<Long> changedReplicas) {
         for (long clusterId : changedReplicas) {
             replicaListeners.forEach(listener -> listener.accept(clusterId));

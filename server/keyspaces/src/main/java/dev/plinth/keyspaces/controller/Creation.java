@@ -17,12 +17,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One call that creates or restores a keyspace. It makes the files and gets them into the catalog.
- * The reconcilers do the rest, and also clear up, so nothing depends on this object after a crash.
+ * Each member's {@link ReplicaReconciler} does the rest, and also cleans up after a failure, so
+ * nothing depends on this object after a crash.
  */
 final class Creation {
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** The others need longer to receive a snapshot than this member needs to read it. */
+    /**
+     * How many times longer the other members may take to receive a snapshot than this member took
+     * to read it.
+     */
     private static final int TRANSFER_FACTOR = 20;
 
     /**
@@ -73,6 +77,10 @@ final class Creation {
                                                 + OperatorRequests.text(failure)));
     }
 
+    /**
+     * Checks that the catalog would accept the keyspace and that enough members respond, and then
+     * makes its files.
+     */
     private void check(CatalogSurvey survey) {
         if (isDone()) {
             return;
@@ -121,8 +129,9 @@ final class Creation {
     }
 
     /**
-     * A restore moves no port or name, so it can do without some members. It must, because a
-     * keyspace without a leader blocks their removal.
+     * Whether most voters have responded, which is enough for a restore, because that moves no port
+     * or name. A restore must not need all members: a keyspace without a leader blocks the removal
+     * of a failed member.
      */
     private boolean hasMajority(CatalogSurvey survey) {
         List<Long> voters = context.main().members().confState().voters();
@@ -134,7 +143,10 @@ final class Creation {
         return Quorum.isMajority(others + 1, voters.size());
     }
 
-    /** This may take minutes, so it does not use one of the places for the others' files. */
+    /**
+     * Makes the first replica's files, and then proposes the keyspace. That may take minutes, so it
+     * bypasses the limit on file work, which the other keyspaces need.
+     */
     private void found(Keyspace keyspace, CatalogChange.Create change) {
         long startNanos = context.clock().monotonicNanos();
         context.tasks()
@@ -175,7 +187,10 @@ final class Creation {
                         });
     }
 
-    /** Call this after each change of the keyspace or its replica. */
+    /**
+     * Completes the call if the creation has ended. Call this after each change of the keyspace or
+     * its replica.
+     */
     void checkProgress() {
         Keyspace keyspace = context.store().get(clusterId);
         Replica replica = context.state().replica(clusterId);

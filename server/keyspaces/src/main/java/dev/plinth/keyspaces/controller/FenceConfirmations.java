@@ -19,6 +19,7 @@ final class FenceConfirmations {
     static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(6);
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+    /** An operator's call that waits until no route of its address is fenced. */
     private record Call(Address address, CompletableFuture<Void> done) {}
 
     private final ControllerContext context;
@@ -70,7 +71,10 @@ final class FenceConfirmations {
         context.tasks().after(PAUSE_NANOS, () -> isBusy = false);
     }
 
-    /** Completes a call when clients can use an address, or fails it with what that waits for. */
+    /**
+     * Completes a call when clients can use an address, or fails it after a few seconds, with the
+     * members that have not confirmed the address.
+     */
     void await(Address address, CompletableFuture<Void> done) {
         Call call = new Call(address, done);
         if (fence(call) == null) {

@@ -13,7 +13,10 @@ import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** What the controller needs of the cluster's own store. Any thread; each stage ends in time. */
+/**
+ * The operations of the main store that the {@link ReplicaController} uses. Thread-safe. Each
+ * returned stage completes or fails within a time limit.
+ */
 public interface MainStore {
     long memberId();
 
@@ -68,8 +71,7 @@ public interface MainStore {
                                 done.completeExceptionally(reason);
                             }
 
-                            // A flood in the main store must not keep replicas from their
-                            // assignments.
+                            // Heavy load on the main store must not delay the catalog's changes.
                             @Override
                             public boolean isPriority() {
                                 return true;

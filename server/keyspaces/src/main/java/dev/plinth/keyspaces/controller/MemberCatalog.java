@@ -19,7 +19,10 @@ public final class MemberCatalog {
     private final ControllerEvents events = new ControllerEvents();
     private final CatalogStore store;
 
-    /** Only for the apply loop, once that runs. */
+    /**
+     * The database from which the catalog was read. A leader's snapshot replaces it. Only for the
+     * apply loop, once that runs.
+     */
     private Backend loaded;
 
     private MemberCatalog(OpenedMember member) {
@@ -34,7 +37,10 @@ public final class MemberCatalog {
         this.loaded = member.backend().get();
     }
 
-    /** Call this before the first entry is applied, and never for a keyspace's own store. */
+    /**
+     * Loads the catalog, and registers it for its entries. Call this before the first entry is
+     * applied, and never for a keyspace's own store.
+     */
     public static MemberCatalog open(OpenedMember member) throws StartException {
         MemberCatalog catalog = new MemberCatalog(member);
         try {
@@ -48,9 +54,11 @@ public final class MemberCatalog {
     }
 
     /**
-     * A restore, also by etcdutl, begins a log with one entry for each member. Any other log has
-     * more than those before it has a keyspace, and so has that of a restore which has brought the
-     * keyspaces back too. The marks reach the file with the next index at the latest.
+     * Loads the catalog, and marks its keyspaces as orphans if the main store has just been
+     * restored without them. The consistent index shows that: a restore, also by etcdutl, begins a
+     * log with one entry for each member. Any other log is longer before it has a keyspace, and so
+     * is the log of a restore that has brought the keyspaces back too. The marks become durable
+     * with the next consistent index at the latest.
      */
     static void loadAtStart(CatalogStore store, Backend backend, ClusterView members)
             throws IOException {

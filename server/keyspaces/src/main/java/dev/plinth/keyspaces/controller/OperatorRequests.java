@@ -28,7 +28,11 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Carries out the operator's changes. */
+/**
+ * The {@link ReplicaController}'s implementation of {@link KeyspaceControl}. It turns an operator's
+ * calls into changes of the catalog or repairs, and completes each call when its change has taken
+ * effect. Calls may come from any thread.
+ */
 final class OperatorRequests implements KeyspaceControl {
     /** Some changes need only the quorum, so they do not wait long for a member that is silent. */
     private static final long SURVEY_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -127,7 +131,8 @@ final class OperatorRequests implements KeyspaceControl {
     }
 
     /**
-     * A member of release 0.4.0 passes over a decision for good. After its upgrade, it would admit
+     * Whether a decision must wait until all members are known to follow the policy. A member of
+     * release 0.4.0 skips a decision, and never applies it later. After its upgrade, it would admit
      * other clients than the rest, or undo the operator's permission of older members.
      */
     private boolean needsAllMembers(AccessPolicy.Decision decision) {
@@ -179,7 +184,10 @@ final class OperatorRequests implements KeyspaceControl {
                 });
     }
 
-    /** The catalog knows which voters are still members, but not which have lost their files. */
+    /**
+     * Refuses an undelete if too few voters still have the keyspace's files. The catalog knows
+     * which voters are still members, but not which have lost their files.
+     */
     private CompletionStage<Void> requireFiles(long clusterId, CatalogSurvey survey) {
         Keyspace keyspace = context.store().get(clusterId);
         if (keyspace == null || keyspace.isExpired()) {
@@ -212,7 +220,9 @@ final class OperatorRequests implements KeyspaceControl {
                                 .formatted(voters.able(), voters.all(), keyspace.name())));
     }
 
-    /** A silent voter may have lost its files, so the majority must not depend on it. */
+    /**
+     * Refuses an undelete if the majority depends on a silent voter, which may have lost its files.
+     */
     private CompletionStage<Void> requireResponses(
             Keyspace keyspace, CatalogSurvey survey, LongPredicate mayRun) {
         LongPredicate responds =
@@ -236,7 +246,10 @@ final class OperatorRequests implements KeyspaceControl {
                                         String.join(", and ", survey.silences()))));
     }
 
-    /** Never fails the call, because the keyspace is back whether or not it serves here. */
+    /**
+     * Completes an undelete when this member's replica serves, or after a few seconds. It never
+     * fails the call, because the keyspace is back whether or not it serves here.
+     */
     private void awaitStart(long clusterId, CompletableFuture<Void> done) {
         Start start = new Start(clusterId, done);
         starts.add(start);
@@ -292,14 +305,15 @@ final class OperatorRequests implements KeyspaceControl {
         });
     }
 
+    /** Runs {@code call} in a turn of the controller, and returns the result that it completes. */
     private synchronized <T> CompletionStage<T> inTurn(Consumer<CompletableFuture<T>> call) {
         if (isStopped) {
             return CompletableFuture.failedStage(RefusedException.of(EtcdError.STOPPED));
         }
         CompletableFuture<T> done = new CompletableFuture<>();
         context.tasks().post(() -> call.accept(done));
-        // A caller that could cancel it would hand the files to a reconciler while they are being
-        // made.
+        // The caller must not be able to cancel the result. A reconciler would then take over a new
+        // keyspace's files while they are still being made.
         return done.minimalCompletionStage();
     }
 
@@ -309,6 +323,7 @@ final class OperatorRequests implements KeyspaceControl {
         return creation != null && !creation.isDone() && context.store().get(clusterId) == null;
     }
 
+    /** Completes the creation or the undeletes of this keyspace, if they have ended. */
     void checkProgress(long clusterId) {
         for (Start start : starts) {
             if (start.clusterId() == clusterId && !isStarting(clusterId)) {

@@ -9,8 +9,9 @@ import java.util.stream.Collectors;
 
 /**
  * A durable note of the keyspaces that this member has begun to create. An ID is added before the
- * files are made, and removed before they first run. So noted files have never served anybody, and
- * they are the only ones that may go because the catalog lacks them. Any thread; the methods block.
+ * files are made, and removed before they first run. So the files of a listed keyspace have never
+ * served a client. Only such files may be deleted merely because the catalog lacks their keyspace.
+ * Any thread; the methods block.
  */
 public interface PendingCreations {
     Set<Long> all() throws IOException;

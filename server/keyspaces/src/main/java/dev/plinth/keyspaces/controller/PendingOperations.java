@@ -12,8 +12,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The slow things that one keyspace's {@link ReplicaReconciler} waits for. When one ends, the
- * controller looks at the keyspace again. After a failure there is a pause.
+ * Runs the slow operations of one keyspace's {@link ReplicaReconciler}: work on files, proposals
+ * and surveys. When an operation ends, the controller looks at the keyspace again. After a failure,
+ * the reconciler pauses before it tries again.
  */
 final class PendingOperations {
     interface Work {
@@ -22,7 +23,8 @@ final class PendingOperations {
 
     /**
      * A replica applies its queued entries before it closes, and a tenant can make that slow. After
-     * this time, it goes on without the place that other keyspaces need for their files.
+     * this time, the closing no longer counts toward the limit on file work, so that other
+     * keyspaces need not wait for it.
      */
     private static final long CLOSE_PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
@@ -40,7 +42,7 @@ final class PendingOperations {
         this.context = context;
     }
 
-    /** Whether something has the files or the replica in hand. */
+    /** Whether a background task is working on the files or closing the replica. */
     boolean isWorking() {
         return isWorking;
     }
@@ -61,7 +63,10 @@ final class PendingOperations {
         isStopping = true;
     }
 
-    /** Work that has not begun when the controller stops is left out. */
+    /**
+     * Runs blocking work in the background, and then {@code done} or {@code failed} in a turn of
+     * the controller. Work that has not begun when the controller stops is skipped.
+     */
     <T> void work(Callable<T> work, Consumer<T> done, Consumer<Throwable> failed) {
         isWorking = true;
         context.files()
@@ -80,19 +85,27 @@ final class PendingOperations {
     }
 
     /**
+     * Runs blocking work. If it fails, this reports the failure and pauses.
+     *
      * @param what completes the sentence "cannot ..."
      */
     void work(String what, Work work, Runnable done) {
         work(asCallable(work), _ -> done.run(), failure -> failed(what, failure));
     }
 
-    /** Also runs when the controller stops. */
+    /**
+     * Runs the work that closes a replica. Unlike other work, it also runs while the controller
+     * stops.
+     */
     void close(Work work) {
         isWorking = true;
         context.files().run(() -> beginClosing(work), _ -> {}, _ -> {});
     }
 
-    /** The result completes when the work gives up its place. */
+    /**
+     * Starts the work. The result completes when the work no longer counts toward the limit on file
+     * work.
+     */
     private CompletionStage<Boolean> beginClosing(Work work) {
         CompletionStage<Boolean> closed = context.tasks().blocking(asCallable(work));
         context.tasks()
@@ -125,7 +138,10 @@ final class PendingOperations {
         pause();
     }
 
-    /** The catalog shows the result, so a refusal needs no handling. */
+    /**
+     * Proposes a change of the catalog. A failure only causes a pause, because the reconciler then
+     * reads the catalog and decides again.
+     */
     void propose(CatalogChange change) {
         isAsking = true;
         context.tasks()

@@ -12,10 +12,11 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives a member new, empty files with a new replica ID, once the other replicas have proved that
- * they can fill them ({@link ReplicaRemovalRules#isDispensable}). The old replica is closed before
- * they are asked. So of two members that do this at the same time, at least one does not count the
- * other.
+ * Replaces this member's damaged, lost or removed replica of one keyspace. The new replica has
+ * empty files and a new ID, and the group's leader fills it. That happens only once a survey shows
+ * that the other replicas can do without the old one ({@link ReplicaRemovalRules#isDispensable}).
+ * The old replica is closed before the survey. So if two members repair at the same time, at least
+ * one of them does not count the other's replica.
  */
 final class Repair {
     /** Long enough for the others to elect a leader in place of the closed replica. */
@@ -63,6 +64,7 @@ final class Repair {
         return request != null;
     }
 
+    /** Notes that the replica must be replaced, and why. */
     void need(Cause cause, String reason) {
         defect = new Defect(cause, reason);
         survey = null;
@@ -71,7 +73,9 @@ final class Repair {
         }
     }
 
-    /** The future completes when the new files exist. */
+    /**
+     * Notes an operator's request for a repair. {@code done} completes when the new files exist.
+     */
     void request(CompletableFuture<Void> done) {
         if (request != null) {
             done.completeExceptionally(
@@ -83,6 +87,7 @@ final class Repair {
         operations.forgetFailures();
     }
 
+    /** Fails the operator's request, if there is one. A real defect stays noted. */
     void refuse(String reason) {
         if (request != null) {
             request.done()
@@ -115,7 +120,10 @@ final class Repair {
         return true;
     }
 
-    /** Starts a survey if there is none. Each is used once, in the turn in which it arrives. */
+    /**
+     * Returns the survey that has arrived, or starts one and returns null. Each survey is used
+     * once, in the turn in which it arrives.
+     */
     private @Nullable CatalogSurvey takeSurvey() {
         CatalogSurvey made = survey;
         survey = null;
@@ -133,7 +141,10 @@ final class Repair {
     }
 
     /**
-     * @param storedId what the files say, if they can be read
+     * Takes the next step: it surveys the other members, and then replaces the replica or reports
+     * why it cannot.
+     *
+     * @param storedId the replica ID in the old files, if they can be read
      */
     void step(Keyspace keyspace, OptionalLong storedId) {
         Defect found = defect;

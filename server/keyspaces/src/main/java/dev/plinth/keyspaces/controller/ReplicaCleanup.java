@@ -7,9 +7,15 @@ import dev.plinth.server.state.storage.DamageException;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 
-/** The only code that deletes a keyspace's files. Its replica is closed. */
+/**
+ * Deletes this member's files of one keyspace, after the keyspace has expired or its creation has
+ * failed. No other code deletes them. The caller has closed the replica.
+ */
 final class ReplicaCleanup {
-    /** The wall clock may be set while a keyspace waits for its time. */
+    /**
+     * The longest wait before the time of expiry is checked again, because the wall clock may be
+     * set meanwhile.
+     */
     private static final long WAIT_MILLIS_MAX = TimeUnit.MINUTES.toMillis(10);
 
     private enum Files {
@@ -33,7 +39,10 @@ final class ReplicaCleanup {
         this.operations = operations;
     }
 
-    /** The keyspace is alive, so it may get files again. */
+    /**
+     * Forgets what is known about the files, because the keyspace is not deleted and may get new
+     * ones.
+     */
     void reset() {
         files = Files.UNSEEN;
         isInspected = false;
@@ -41,9 +50,11 @@ final class ReplicaCleanup {
     }
 
     /**
-     * The log decides between an expiry and an undelete, so files go only after the expiry is
-     * applied. A member that has missed the undelete would accept its own proposal, so it first
-     * gives the others time to tell it.
+     * Takes the next step for a deleted keyspace: it waits for the time of expiry, proposes the
+     * expiry, deletes the files, and tells the catalog so. The log decides between an expiry and an
+     * undelete, so files are deleted only after the expiry is applied. A member that has missed the
+     * undelete would accept its own proposal, so it first gives the others time to tell it that it
+     * is behind.
      */
     void reconcileDeleted(Keyspace keyspace) {
         long leftMillis = keyspace.keepUntilMillis() - context.clock().wallMillis();
@@ -76,7 +87,7 @@ final class ReplicaCleanup {
         }
     }
 
-    /** An undelete must know whether this member could run its replica again. */
+    /** Finds out whether this member could run its replica again, which an undelete must know. */
     private void inspect(Keyspace keyspace) {
         isInspected = true;
         operations.work(
@@ -88,8 +99,8 @@ final class ReplicaCleanup {
     }
 
     /**
-     * An earlier replica never runs again, and a later one has no vote before it has the
-     * assignment.
+     * Whether the files are those of the assigned replica; throws if they are damaged. An earlier
+     * replica never runs again, and a later one has no vote before it has the assignment.
      */
     private boolean couldRun(Keyspace keyspace) throws StartException {
         long assignment =
@@ -101,13 +112,20 @@ final class ReplicaCleanup {
         return true;
     }
 
+    /**
+     * Whether the record waits for this member's {@code Release}, or only for members that have
+     * left.
+     */
     private boolean holdsRecord(Keyspace keyspace) {
         return keyspace.assignments().containsKey(context.memberId())
                 || keyspace.assignments().keySet().stream()
                         .noneMatch(context.main().members().members()::containsKey);
     }
 
-    /** One clock that is far ahead must not cost all members their files. */
+    /**
+     * Proposes the expiry once the clocks of most voters have reached its time. One clock that is
+     * far ahead must not make all members delete their files.
+     */
     private void expire(long keepUntilMillis) {
         if (reachedMillis == keepUntilMillis) {
             operations.propose(new CatalogChange.Expire(clusterId, keepUntilMillis));
@@ -122,7 +140,10 @@ final class ReplicaCleanup {
         });
     }
 
-    /** Returns whether there is still something to do or to report. */
+    /**
+     * Handles files whose keyspace is not in the catalog: it deletes those of a failed creation,
+     * and reports any others. Returns whether there is still something to do or to report.
+     */
     boolean reconcileUnknown() {
         if (files == Files.UNSEEN && context.catalogSync().isCurrent()) {
             operations.work(

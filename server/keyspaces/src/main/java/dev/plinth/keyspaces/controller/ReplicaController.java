@@ -17,9 +17,10 @@ import java.util.concurrent.Executor;
 import java.util.random.RandomGenerator;
 
 /**
- * The agent that looks after this member's replicas, with a {@link ReplicaReconciler} for each. It
- * has neither sockets nor threads, and a turn never blocks. A turn looks only at keyspaces that
- * something has happened to, and while nothing does, there is no turn.
+ * The agent that creates, starts, repairs and deletes this member's replicas so that they match the
+ * catalog. It has a {@link ReplicaReconciler} for each keyspace. It has neither sockets nor
+ * threads, and a turn never blocks. A turn looks only at the keyspaces that have had an event, and
+ * without events there is no turn.
  */
 public final class ReplicaController implements Agent {
     private static final int SURVEYS_MAX = 32;
@@ -30,7 +31,7 @@ public final class ReplicaController implements Agent {
      * @param workers runs work that blocks, without a limit on how much at a time
      * @param parallelism how many replicas start, close or get their files at a time
      * @param repairsItself whether {@code --auto-repair} is on
-     * @param random must not repeat itself in another process
+     * @param random makes new cluster IDs, so it must not give the same numbers in another process
      */
     public record Host(
             Replicas replicas,
@@ -55,7 +56,8 @@ public final class ReplicaController implements Agent {
     private boolean isStopping;
 
     /**
-     * Does nothing before the first turn. {@link ControllerEvents#wakeWith} says how to wake it.
+     * Creates the controller, which does nothing before its first turn. The caller sets its waker
+     * with {@link ControllerEvents#wakeWith}.
      */
     public ReplicaController(ControllerState state, ControllerEvents events, Host host) {
         TaskQueue tasks = new TaskQueue(host.workers(), host.clock(), events::wake);
@@ -84,7 +86,10 @@ public final class ReplicaController implements Agent {
         return control;
     }
 
-    /** Closes all replicas. The controller needs its turns until that is done. Any thread. */
+    /**
+     * Closes all replicas. The caller must keep running the controller's turns until the result
+     * completes. Any thread.
+     */
     public CompletionStage<Void> stop() {
         control.refuseCalls();
         context.tasks()

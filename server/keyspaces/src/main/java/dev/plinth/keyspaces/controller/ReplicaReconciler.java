@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * assignment, and an assignment without its files is never filled again.
  */
 final class ReplicaReconciler {
-    /** A replica that fails after this time starts again at once. */
+    /** A replica that fails after it has run this long starts again after the shortest pause. */
     private static final long STEADY_NANOS = TimeUnit.MINUTES.toNanos(5);
 
     private static final long SLOW_START_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -36,7 +36,7 @@ final class ReplicaReconciler {
     private OptionalLong storedId = OptionalLong.empty();
     private @Nullable Replica replica;
 
-    /** The settings that the replica has. */
+    /** The catalog's record from which the running replica has its settings. */
     private @Nullable Keyspace followed;
 
     private long openedNanos;
@@ -62,7 +62,10 @@ final class ReplicaReconciler {
         return replica == null && !operations.isWorking();
     }
 
-    /** Returns false if nothing is left of the keyspace. */
+    /**
+     * Takes the next step. Returns false if nothing is left of the keyspace, so that this
+     * reconciler can be dropped.
+     */
     boolean step() {
         boolean remains = operations.isWorking() || reconcile(context.store().get(clusterId));
         repair.dropSurvey();
@@ -73,7 +76,8 @@ final class ReplicaReconciler {
         if (operations.isStopping()) {
             retire("the member is stopping");
         } else if (keyspace == null) {
-            // A catalog that is behind will soon have it again, and the group needs this vote.
+            // If the catalog is behind, it will soon list the keyspace again. The replica keeps
+            // running meanwhile, because its group needs the vote.
             return context.store().isBehind()
                     || retire("the cluster does not list the keyspace")
                     || operations.isWaiting()
@@ -97,12 +101,15 @@ final class ReplicaReconciler {
                 reconcileClosed(keyspace);
             }
         }
-        // A pause that has just begun needs its timer.
+        // If a pause has just begun, this call sets the timer for its end.
         var _ = operations.isWaiting();
         return true;
     }
 
-    /** Forgets the files, and closes the replica. Returns whether there was one. */
+    /**
+     * Cancels any repair, forgets what is known about the files, and closes the replica. Returns
+     * whether a replica was running.
+     */
     private boolean retire(String reason) {
         repair.cancel(reason);
         if (isInspected) {
@@ -163,7 +170,7 @@ final class ReplicaReconciler {
                 close();
             }
         } else if (!isAssigned(running.id(), keyspace) && mayBeAssigned()) {
-            // A copy of the catalog has taken it back.
+            // The assignment was lost when another member's copy replaced the catalog.
             operations.propose(
                     new CatalogChange.Assign(clusterId, context.memberId(), running.id()));
         } else if (keyspace.state() == Keyspace.State.ACTIVE && mayBeAssigned()) {
@@ -187,7 +194,8 @@ final class ReplicaReconciler {
             case FAILED ->
                     operations.report("its replica has failed, and starts again: " + end.reason());
         }
-        // Also a disk that damages each new replica must not keep the leader sending snapshots.
+        // Pause after damage too. Otherwise a disk that damages each new replica would keep the
+        // leader sending snapshots.
         operations.pause();
     }
 
@@ -271,7 +279,11 @@ final class ReplicaReconciler {
         return keyspace.assignments().getOrDefault(context.memberId(), 0L) == replicaId;
     }
 
-    /** A catalog that is not current may lack an assignment that an earlier process has used. */
+    /**
+     * Whether this member may record an assignment: it stays in the cluster, and its catalog is
+     * current. A catalog that is not current may lack an assignment that an earlier process has
+     * used.
+     */
     private boolean mayBeAssigned() {
         return context.catalogSync().isCurrent()
                 && !context.store().isLeaving(context.memberId())
@@ -316,10 +328,15 @@ final class ReplicaReconciler {
                     openedNanos = operations.now();
                     publish(opened);
                 },
-                // The files may be gone, or others, by the next attempt.
+                // Unless the files are damaged, inspect them again: they may be gone or replaced by
+                // the next attempt.
                 failure -> isInspected = handleAsDamage("start its replica", failure));
     }
 
+    /**
+     * Asks for a repair if the failure shows damaged files, and otherwise reports it and pauses.
+     * Returns whether it was damage.
+     */
     private boolean handleAsDamage(String what, Throwable failure) {
         boolean isDamage = failure instanceof Exception cause && DamageException.isDamage(cause);
         if (isDamage) {

@@ -6,8 +6,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongConsumer;
 
 /**
- * The keyspaces that clients have asked for before their replica served here. A demand outlasts its
- * connection, because a client that was sent away comes back. Any thread.
+ * Remembers the keyspaces that clients wait for, here or at another member, so that {@link
+ * StartLimiter} starts their replicas first. A demand outlasts its connection, because a client
+ * that was sent away comes back. Any thread.
  */
 final class StartDemands {
     private final Set<Long> ofClients = ConcurrentHashMap.newKeySet();
@@ -44,7 +45,7 @@ final class StartDemands {
         return hasClient(clusterId) ? Demand.CLIENT : Demand.NOBODY;
     }
 
-    /** The replica serves, or the keyspace is gone. */
+    /** Drops the demands for a keyspace, because its replica serves or the keyspace is gone. */
     void end(long clusterId) {
         ofClients.remove(clusterId);
         ofPeers.remove(clusterId);

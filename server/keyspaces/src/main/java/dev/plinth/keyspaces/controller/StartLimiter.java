@@ -16,18 +16,23 @@ import java.util.function.LongConsumer;
 /**
  * Lets only a few replicas start at a time. Hundreds of elections at once would take longer than
  * the election timeout, and so cause further ones. All members start their replicas in the same
- * order, so the few find each other. Those that somebody waits for go first.
+ * order, so the replicas of a group start at about the same time. Replicas that a client waits for
+ * go first. A start that is under way holds one of a fixed number of <em>places</em>.
  *
  * <p>Clients make the members' orders differ. So a start competes for a place only with those of at
  * least its own {@link Demand}. Otherwise each member could fill its places with replicas that wait
  * for the others.
  */
 final class StartLimiter {
-    /** A group without a quorum must not keep the others waiting. */
+    /**
+     * How long a start keeps its place, so that a group without a quorum does not keep the others
+     * waiting.
+     */
     static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     /**
-     * A start that is only slow gets this many times as long, because more would slow it further.
+     * A start that is slow but under way keeps its place up to this many times as long, because
+     * further starts would slow it even more.
      */
     static final int PATIENCES_MAX = 10;
 
@@ -55,7 +60,7 @@ final class StartLimiter {
     private final Map<Long, Start> starting = new HashMap<>();
     private final Map<Demand, SequencedSet<Long>> waiting = new EnumMap<>(Demand.class);
 
-    /** Those that wait or start, for other threads. */
+    /** The keyspaces that wait for a place or have one. Other threads read this set. */
     private final Set<Long> pending = ConcurrentHashMap.newKeySet();
 
     private boolean arePortsOpen = true;
@@ -72,7 +77,8 @@ final class StartLimiter {
     /**
      * Whether the replica may start now. If not, the controller looks at it again when it may.
      *
-     * @param isUnderWay whether its start needs nothing but time
+     * @param isUnderWay whether its start still makes progress, and does not wait for absent
+     *     members
      */
     boolean admits(long clusterId, Demand demand, BooleanSupplier isUnderWay) {
         Start start = starting.get(clusterId);
@@ -139,7 +145,10 @@ final class StartLimiter {
                 });
     }
 
-    /** The replica serves. Further calls do nothing. */
+    /**
+     * Frees the place of a start, because the replica serves or its time is up. Further calls do
+     * nothing.
+     */
     void ended(long clusterId) {
         if (starting.remove(clusterId) == null) {
             return;

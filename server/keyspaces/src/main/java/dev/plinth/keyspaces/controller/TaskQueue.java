@@ -15,7 +15,8 @@ import java.util.function.Supplier;
 
 /**
  * Brings the results of proposals, requests and blocking work back into the controller's turns, so
- * that its state needs no locks. Only {@link #post} is for other threads.
+ * that its state needs no locks. It also runs the controller's timers. Only {@link #post} is for
+ * other threads.
  */
 final class TaskQueue {
     private record Timer(long atNanos, long order, Runnable task) implements Comparable<Timer> {
@@ -81,6 +82,10 @@ final class TaskQueue {
         timers.add(new Timer(clock.monotonicNanos() + nanos, timerCount++, task));
     }
 
+    /**
+     * Runs {@code done} or {@code failed} in a turn of the controller, once the stage has
+     * completed.
+     */
     <T> void then(CompletionStage<T> stage, Consumer<T> done, Consumer<Throwable> failed) {
         var _ =
                 stage.whenComplete((result, failure) ->
@@ -112,7 +117,7 @@ final class TaskQueue {
         return done;
     }
 
-    /** Runs what is due, and returns how much that was. */
+    /** Runs the timers that are due and the posted tasks, and returns their number. */
     int run() {
         int done = 0;
         long now = clock.monotonicNanos();

@@ -6,7 +6,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Lets the cluster refuse older members once names are in use, and every member is known to follow
+ * Proposes that the cluster refuse older members (etcd, and Plinth up to 0.4.0). It does so once
+ * stores are chosen by client names or server names, and a survey shows that every member follows
  * the {@link AccessPolicy}. Doing so earlier would cut off a member that serves clients. Only for
  * the controller's turns.
  */

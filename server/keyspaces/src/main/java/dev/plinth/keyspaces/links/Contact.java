@@ -7,8 +7,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Two replicas of a keyspace that know of each other. It ends with either of them, and with the
- * session. Only for the thread of {@link Links}, except where a method says so.
+ * The channel between a local replica and the same keyspace's replica on one other member, within a
+ * {@link LinkSession}. It has an {@link Outflow} and an {@link Inflow}, and ends when either
+ * replica stops or the session ends. To write, it enters the session's queue (<em>line</em>) for a
+ * lane, and waits for its turn. Only for the thread of {@link Links}, except where a method says
+ * so.
  */
 final class Contact {
     private final LinkSession session;
@@ -56,7 +59,7 @@ final class Contact {
         return sinceNanos;
     }
 
-    /** Returns false if the message is lost. Any thread. */
+    /** Queues a message for the other replica, and returns false if it was dropped. Any thread. */
     boolean offer(Message message) {
         boolean isTaken = outflow.offer(message);
         if (isTaken) {
@@ -79,15 +82,17 @@ final class Contact {
 
     private boolean admits(Message message) {
         if (replica.gate().isRemoved(remoteId())) {
-            // The first report may have met a full inbox.
+            // Tell it again, because a full inbox may have dropped the first report.
             tellRemoved();
             return false;
         }
-        // A snapshot's message must come with its database.
+        // A snapshot's message must come with its database, which never travels on a link.
         return message.type() != MessageType.SNAP && replica.gate().admits(message);
     }
 
-    /** Tells the other side that this one is ready. It sends nothing before. */
+    /**
+     * Tells the other side that this side is ready. The other side sends no messages before that.
+     */
     void begin(FrameWriter small) {
         write(small, LinkFrame.Kind.TAKEN, 0);
     }
@@ -128,6 +133,10 @@ final class Contact {
         }
     }
 
+    /**
+     * Writes this contact's reports and next messages to the small lane, and queues it again if it
+     * has more.
+     */
     void takeSmallTurn(FrameWriter small) {
         isInSmallLine.set(false);
         if (isClosed) {
@@ -156,6 +165,7 @@ final class Contact {
         }
     }
 
+    /** Enters the queue of the lane that the next append or proposal needs. */
     private void lineUp() {
         LinkLane next = outflow.nextLane();
         if (next == LinkLane.SMALL) {

@@ -36,6 +36,8 @@ final class FrameWriter {
     }
 
     /**
+     * Writes a frame with a message.
+     *
      * @param size from {@link #size}
      */
     void write(
@@ -65,7 +67,10 @@ final class FrameWriter {
                 .writeInt(receiverRun);
     }
 
-    /** A buffer that grew would copy its entries again. */
+    /**
+     * Returns a buffer with room for a frame. It begins a new buffer instead of growing the last,
+     * which would copy the entries again.
+     */
     private ByteBuf room(int size) {
         ByteBuf last = burst;
         if (last != null && last.writableBytes() >= size) {

@@ -12,8 +12,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 
 /**
- * The messages for one replica from its counterpart on one link. It restores the order of data that
- * came over both lanes, and counts what raft has taken. Only for the thread of {@link Links}.
+ * Receives the messages for one replica from its counterpart on one link. It restores the order of
+ * appends and proposals that came over different lanes. It also counts the bytes that raft has
+ * taken, which the sender needs for its flow control. Only for the thread of {@link Links}.
  */
 final class Inflow {
     /** How much raft must have taken before the sender is told. */
@@ -26,7 +27,10 @@ final class Inflow {
     private final LinkBufferLimit.Share share;
     private final Runnable reportDue;
 
-    /** These all came over one lane, since the missing one is the next on the other. */
+    /**
+     * The messages that arrived before their predecessor. They are in order, because they all came
+     * over one lane, and the missing message is the next on the other.
+     */
     private final Deque<Early> early = new ArrayDeque<>(0);
 
     private final List<Message> arrived = new ArrayList<>();
@@ -75,7 +79,7 @@ final class Inflow {
 
     private void addNext(Message message, long bytes) {
         sequence++;
-        // raft repeats appends, but not proposals.
+        // At the limit, drop appends, which raft sends again. It does not repeat proposals.
         if (message.type() != MessageType.PROP && share.isFull()) {
             count(bytes);
             return;
@@ -111,7 +115,10 @@ final class Inflow {
         }
     }
 
-    /** How much raft has taken in all; 0 if that is not worth a frame. */
+    /**
+     * Returns the total bytes that raft has taken, for a report to the sender; 0 if too few are new
+     * since the last report.
+     */
     long takeReport() {
         long taken = takenBytes.get();
         if (taken - reportedBytes < REPORT_BYTES) {

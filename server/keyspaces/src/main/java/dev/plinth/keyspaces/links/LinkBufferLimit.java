@@ -4,8 +4,8 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * A limit for the data that waits in the links of all keyspaces. Once it is reached, each keyspace
- * can still have one message waiting, or a few small ones. So those that are stuck do not stop the
- * others. Any thread.
+ * can still have one message waiting, or a few small ones. So keyspaces that are stuck do not stop
+ * the others. Any thread.
  */
 final class LinkBufferLimit {
     private static final long ALWAYS_BYTES = 64 << 10;
@@ -30,7 +30,7 @@ final class LinkBufferLimit {
             return held >= ALWAYS_BYTES && total.get() >= bytesMax;
         }
 
-        /** Negative bytes are given back. */
+        /** Counts bytes that wait. A negative number gives bytes back. */
         synchronized void add(long bytes) {
             if (!isClosed && bytes != 0) {
                 held += bytes;

@@ -7,7 +7,10 @@ import io.netty.buffer.ByteBuf;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** One lane of a link, as the code below it sees it. Only for the thread of {@link Links}. */
+/**
+ * One of the two connections of a {@link LinkSession}. The socket code calls its public methods to
+ * report what happens on the connection. Only for the thread of {@link Links}.
+ */
 public final class LinkConnection {
     private final LinkSession session;
     private final LinkLane lane;
@@ -47,7 +50,7 @@ public final class LinkConnection {
         }
     }
 
-    /** Both members have agreed to this connection. */
+    /** Call this when the handshake has succeeded. */
     public void opened(LinkWire wire) {
         if (session.isClosed() || writer != null) {
             wire.close();
@@ -103,7 +106,10 @@ public final class LinkConnection {
         silentTicks = 0;
     }
 
-    /** Returns the length of the silence. Ticks do not count the time that this process stalls. */
+    /**
+     * Counts a tick, and returns the number of ticks since data last arrived. Unlike a clock, ticks
+     * leave out the time during which this process stalls.
+     */
     int tick() {
         return ++silentTicks;
     }

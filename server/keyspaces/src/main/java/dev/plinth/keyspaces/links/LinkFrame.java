@@ -1,19 +1,20 @@
 package dev.plinth.keyspaces.links;
 
 /**
- * The header of a frame: four big-endian numbers.
+ * The header of a frame on a link between two members: four big-endian numbers.
  *
  * <pre>
  *  kind (1 byte), sequence (7) | cluster ID (8) | sender's run (4), receiver's run (4) | value (8)
  * </pre>
  *
- * <p>A <em>run</em> names one start of a replica, so that nothing meant for it reaches the next.
+ * <p>A <em>run</em> names one start of a replica, so that no frame for a stopped replica reaches it
+ * after a restart.
  */
 final class LinkFrame {
     static final int HEADER_BYTES = 4 * Long.BYTES;
     static final int SEQUENCE_BITS = 56;
 
-    /** Their positions are their numbers on the wire. */
+    /** The kinds of frames. Their ordinals are their numbers on the wire. */
     enum Kind {
         /**
          * Keeps the connection alive. With a cluster ID, it also asks the receiver to start that
@@ -22,11 +23,14 @@ final class LinkFrame {
         BEAT,
         /** A replica runs at the sender. The value is its ID. */
         PRESENT,
-        /** It has stopped. */
+        /** The sender's replica has stopped. */
         ABSENT,
         /** The sender has named all replicas that ran when the connection was opened. */
         LISTED,
-        /** The value is how much data raft has taken so far. The first confirms both runs. */
+        /**
+         * The value is the number of bytes of {@code DATA} that raft has taken so far. The first
+         * such frame also confirms both runs.
+         */
         TAKEN,
         /** The receiver's replica was removed from its group. */
         REMOVED,

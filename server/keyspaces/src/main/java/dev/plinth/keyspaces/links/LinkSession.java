@@ -14,9 +14,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Two connections between two members, which begin and end together. Nothing is lost on the way
- * while a session lasts. Each one begins with both sides' lists of replicas, so no news about a
- * replica can be missed. Only for the thread of {@link Links}, except where a method says so.
+ * One lifetime of a link: two connections between two members, which begin and end together.
+ * Nothing is lost on the way while a session lasts. Each session begins with both sides' lists of
+ * replicas, so no news about a replica can be missed. Only for the thread of {@link Links}, except
+ * where a method says so.
  */
 final class LinkSession {
     private final Links links;
@@ -228,8 +229,8 @@ final class LinkSession {
             close("the connection for large messages is silent");
         } else {
             beat(small);
-            // By the clock: the other member takes seconds of silence for a frozen process, and
-            // the ticks of a busy one come late.
+            // This beat goes by the clock and not by ticks: the other member takes seconds of
+            // silence for a frozen process, and the ticks of a busy process come late.
             long now = links.clock().monotonicNanos();
             if (now - bulkBeatNanos >= limits.second() * links.tickNanos()) {
                 bulkBeatNanos = now;
@@ -238,7 +239,7 @@ final class LinkSession {
         }
     }
 
-    /** If the wire is full, its data does as well. */
+    /** Sends a sign of life, unless the wire is full. Its data then serves the same purpose. */
     private void beat(LinkConnection connection) {
         if (connection.writer().isWritable()) {
             signal(connection, LinkFrame.Kind.BEAT);

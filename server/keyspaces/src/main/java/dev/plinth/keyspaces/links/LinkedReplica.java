@@ -14,7 +14,10 @@ import java.util.OptionalLong;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The transport of one replica. It reaches the others that run on linked members. Any thread. */
+/**
+ * The raft transport of one replica. It sends messages over the {@link Links} to the keyspace's
+ * replicas on other members. Any thread.
+ */
 public final class LinkedReplica implements PeerTransport, AutoCloseable {
     /** Sends snapshots, which do not travel on links. */
     public interface Snapshots {
@@ -37,7 +40,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     private final Snapshots snapshots;
     private final LinkBufferLimit.Share untaken;
 
-    /** Few, and looking one up in a map would box its ID for each message. */
+    /** An array, because there are few contacts, and a map would box the ID for each message. */
     private volatile Contact[] contacts = {};
 
     // Guarded by this. raft does not repeat proposals, so they wait while a link is reopened.
@@ -145,7 +148,10 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
         return queue;
     }
 
-    /** The first call shows this replica to the others: its loops run by then. */
+    /**
+     * Notes the group's removed replicas. The first call also announces this replica to the other
+     * members, because its loops run by then.
+     */
     @Override
     public synchronized void setMembers(ClusterView view) {
         gate.setRemoved(Set.copyOf(view.removed()));

@@ -18,8 +18,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member's links to all others. They exist while a replica runs here. One thread does all the
- * work, and only it may call the methods, except for {@link #attach}.
+ * A member's links to all other members. A link is two connections that carry the raft messages of
+ * all keyspaces. The links exist while a replica runs here. One thread does all the work, and only
+ * it may call the methods, except for those that say "Any thread".
  */
 public final class Links {
     /**
@@ -47,13 +48,13 @@ public final class Links {
     /**
      * Times as numbers of ticks.
      *
-     * @param patience for a handshake, and for a sign of life between large messages
+     * @param patience how long to wait for a handshake, and for a sign of life on the bulk lane
      */
     record Ticks(long second, long election, long patience) {}
 
     private static final long SECOND_NANOS = 1_000_000_000L;
 
-    /** A limit, because a caller can claim any ID. */
+    /** The most links to members that this one does not know. A caller can claim any ID. */
     private static final int STRANGERS_MAX = 64;
 
     private final long localId;
@@ -106,7 +107,10 @@ public final class Links {
         onRequest = listener;
     }
 
-    /** Sets what knows which members are cold, this one included. Any thread. */
+    /**
+     * Sets the test of whether a member's process is still warming up. It also covers this member.
+     * Any thread.
+     */
     public void askForColdMembers(LongPredicate isMemberCold) {
         isCold = isMemberCold;
     }

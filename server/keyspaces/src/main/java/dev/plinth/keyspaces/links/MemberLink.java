@@ -9,9 +9,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps up a {@link LinkSession} with another member, and knows which replicas run there. Both
+ * Keeps a {@link LinkSession} with another member open, and knows which replicas run there. Both
  * members dial, because only a refusal shows that a process has ended. If both succeed, the session
- * of the lower ID stays. Only for the thread of {@link Links}.
+ * that the member with the lower ID has dialed stays. Only for the thread of {@link Links}.
  */
 final class MemberLink {
     /** One start of a replica at the other member. */
@@ -83,7 +83,10 @@ final class MemberLink {
         }
     }
 
-    /** Returns null for a second lane whose first one is gone. */
+    /**
+     * Takes a connection that the other member has dialed. Returns null for a second lane whose
+     * first lane is gone.
+     */
     @Nullable LinkConnection accept(long sessionId, LinkLane lane) {
         if (lane == LinkLane.BULK) {
             LinkSession earlier = accepted;
@@ -95,7 +98,10 @@ final class MemberLink {
         return accepted != null && accepted.id() == sessionId ? accepted.connection(lane) : null;
     }
 
-    /** One lane follows the other, so a session is complete at both ends before its first frame. */
+    /**
+     * Dials the second lane, now that the first is open. Because of that order, a session is
+     * complete at both ends before its first frame.
+     */
     void halfOpened(LinkSession session) {
         if (session.equals(dialed)) {
             dial(session.connection(LinkLane.SMALL));
@@ -166,7 +172,8 @@ final class MemberLink {
         if (downTicks >= limits.election()) {
             endUnconfirmed();
         }
-        // A member that starts, or gets its first replica, dials this one.
+        // After an election timeout, one attempt per second is enough, because a member that starts
+        // or gets its first replica dials this one.
         if (downTicks <= limits.election() || downTicks % limits.second() == 0) {
             dial();
         }
@@ -187,14 +194,14 @@ final class MemberLink {
         ended(clusterId, confirmed.remove(clusterId));
     }
 
-    /** The member's address has no replicas. */
+    /** Notes that an attempt to dial has shown that no replica runs at the member's address. */
     void foundEmpty() {
         if (current == null) {
             endUnconfirmed();
         }
     }
 
-    /** Gives up the replicas that no current session has announced. */
+    /** Reports the remote replicas that the current session has not announced as ended. */
     void endUnconfirmed() {
         unconfirmed.forEach(this::ended);
         unconfirmed.clear();

@@ -9,10 +9,11 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The messages from one replica to its counterpart on one link. Appends and proposals, its
- * <em>data</em>, stop at a window that the receiving raft loop opens again. So a receiver never has
- * to stop reading, which would hold up other keyspaces. Only for the thread of {@link Links},
- * except for {@link #offer}.
+ * Queues and writes the messages from one replica to its counterpart on one link. Appends and
+ * proposals are called <em>data</em>, and have flow control: at most a window of data is on its way
+ * until the receiver reports that its raft loop has taken it. So a receiver never has to stop
+ * reading, which would hold up other keyspaces. Only for the thread of {@link Links}, except for
+ * {@link #offer}.
  */
 final class Outflow {
     static final long WINDOW_BYTES = 2 * PeerTransport.IN_FLIGHT_BYTES_MAX;
@@ -23,7 +24,10 @@ final class Outflow {
     /** A keyspace with more on its way uses the bulk lane. */
     private static final long LIGHT_BYTES = 128 << 10;
 
-    /** What a keyspace earns in each of its turns at the bulk lane. */
+    /**
+     * The bytes that each turn at the bulk lane allows a keyspace to write, as in deficit round
+     * robin.
+     */
     private static final int BULK_TURN_BYTES = 128 << 10;
 
     private final long clusterId;
@@ -52,7 +56,7 @@ final class Outflow {
         this.data = new MessageQueue(clock);
     }
 
-    /** Returns false if the message is lost. Any thread. */
+    /** Queues a message, and returns false if it was dropped. Any thread. */
     synchronized boolean offer(Message message) {
         if (isClosed) {
             return false;
@@ -80,7 +84,7 @@ final class Outflow {
         return next;
     }
 
-    /** The receiver has taken this much in all. */
+    /** Notes the total bytes of data that the receiver has taken, which opens the window. */
     void taken(long bytes) {
         takenBytes = bytes;
     }
@@ -117,7 +121,10 @@ final class Outflow {
         return true;
     }
 
-    /** Takes a turn at the bulk lane. A large message has to save up over several turns. */
+    /**
+     * Takes a turn at the bulk lane. A large message waits until several turns together have
+     * allowed its size.
+     */
     void writeBulk(FrameWriter out) {
         earnedBytes += BULK_TURN_BYTES;
         while (nextLane() == LinkLane.BULK) {

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Changes the catalog for an operator. Any thread; nothing blocks. A refused change fails with a
- * {@code RefusedException} that says why, and has no effect. A change that moves a port or a name
- * also fails, but stays, if a member does not confirm that in time.
+ * {@code RefusedException} that says why, and has no effect. If a change moves a port or a name and
+ * a member does not confirm that in time, the call also fails, but the change stays in effect.
  */
 public interface KeyspaceControl {
     /**
@@ -27,10 +27,13 @@ public interface KeyspaceControl {
      */
     CompletionStage<Keyspace> restore(String name, Path snapshot, long keepMillis);
 
-    /** Changes a keyspace, or the names of the main store, unless its address has changed since. */
+    /**
+     * Changes a keyspace, or the names of the main store, unless its address is no longer {@code
+     * before}.
+     */
     CompletionStage<Void> update(String name, Address before, Address after, long quotaBytes);
 
-    /** Changes the policy. That needs all members, unless older ones are refused already. */
+    /** Changes the access policy. That needs all members, unless older ones are refused already. */
     CompletionStage<Void> decide(AccessPolicy.Decision decision);
 
     CompletionStage<Void> delete(long clusterId, long keepMillis);

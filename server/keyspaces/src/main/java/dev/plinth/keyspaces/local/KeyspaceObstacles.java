@@ -10,8 +10,8 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Why the clients of an active keyspace are refused on this member. The status, the doctor, the
- * probes and the metrics all ask here. Any thread.
+ * Finds the reasons why the clients of an active keyspace are refused on this member. The status,
+ * the doctor, the probes and the metrics all ask here. Any thread.
  *
  * @param portTrouble why a port is not open; null if it is
  * @param isFull whether a keyspace, by its cluster ID, gets no further connection
@@ -28,7 +28,7 @@ public record KeyspaceObstacles(
      */
     public record Found(String reason, String text) {}
 
-    /** Those that keep clients from reaching the replica. */
+    /** Returns the obstacles that keep clients from reaching the replica. */
     public List<Found> atFrontend(long clusterId, Address address) {
         List<Found> found = new ArrayList<>();
         String closed = address.port() == 0 ? null : portTrouble.apply(address.port());
@@ -55,7 +55,7 @@ public record KeyspaceObstacles(
         return found;
     }
 
-    /** Those of a replica that runs. */
+    /** Returns the obstacles within a replica that runs. */
     public static List<Found> of(Replica replica) {
         List<Found> found = new ArrayList<>();
         for (Obstacle each : Obstacle.of(replica.services().state())) {

@@ -20,7 +20,10 @@ public interface LocalKeyspaces {
         return false;
     }
 
-    /** Which part of an address waits for which members, for an operator; null if none does. */
+    /**
+     * Tells an operator which port or name of an address has a route fence, and which members must
+     * still confirm it; null if there is no fence.
+     */
     default @Nullable String fenceOn(Address address) {
         return null;
     }
@@ -39,10 +42,10 @@ public interface LocalKeyspaces {
 
     long memberId();
 
-    /** Null unless it runs here. */
+    /** Returns a keyspace's replica; null unless it runs here. */
     @Nullable Replica replica(long clusterId);
 
-    /** Whether its replica runs here, and is ready for clients. */
+    /** Whether a keyspace's replica runs here, and is ready for clients. */
     default boolean serves(long clusterId) {
         Replica replica = replica(clusterId);
         return replica != null && replica.end() == null && isReady(replica);
@@ -51,8 +54,8 @@ public interface LocalKeyspaces {
     Collection<Replica> replicas();
 
     /**
-     * Whether clients may use a replica. A voter's new one is a learner for a moment, and its
-     * refusals would end their watches instead of sending them to another member.
+     * Whether clients may use a replica. The new replica of a voter is a learner for a moment. Its
+     * refusals would end the clients' watches instead of sending them to another member.
      */
     default boolean isReady(Replica replica) {
         if (!replica.isAnnounced()) {

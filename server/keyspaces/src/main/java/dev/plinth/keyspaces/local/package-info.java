@@ -1,4 +1,4 @@
-/** What the other parts know of this member's keyspaces. */
+/** The interfaces through which the other packages read and change this member's keyspaces. */
 @NullMarked
 package dev.plinth.keyspaces.local;
 

@@ -2,7 +2,10 @@ package dev.plinth.keyspaces.membership;
 
 import java.util.List;
 
-/** What a leader can do to its group. The IDs are those of replicas. */
+/**
+ * A step that a leader can take in its keyspace's raft group: a change of the replicas, a transfer
+ * of the leadership, or a probe. The IDs are those of replicas.
+ */
 sealed interface GroupChange {
     /**
      * Appends an entry without effect. Once that is applied, no earlier change is pending, and each

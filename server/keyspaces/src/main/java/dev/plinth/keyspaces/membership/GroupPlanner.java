@@ -29,7 +29,7 @@ record GroupPlanner(
         ClusterView group,
         long leaderId) {
 
-    /** Whether no change is wanted, be it safe or not. */
+    /** Whether the group needs no change, neither a safe one nor an unsafe one. */
     boolean isSettled() {
         return wanted().isEmpty() && !mustGo(leaderId);
     }
@@ -38,8 +38,9 @@ record GroupPlanner(
      * The first change that is wanted and safe; null if there is none.
      *
      * @param works whether the leader can rely on a replica
-     * @param isCold such a replica is the successor only if all are
-     * @param choice varies the successor
+     * @param isCold whether a replica's process is still warming up. Such a replica becomes the
+     *     next leader only if all candidates are cold
+     * @param choice any number; it selects the next leader among the candidates
      */
     @Nullable GroupChange next(LongPredicate works, LongPredicate isCold, long choice) {
         LongPredicate counts = id -> id == leaderId || (works.test(id) && !isReplaced(id));
@@ -58,8 +59,8 @@ record GroupPlanner(
     }
 
     /**
-     * Additions come before removals, except on one member: its new replica only joins after its
-     * old one has gone.
+     * Returns all changes that the group needs, in order. Additions come before removals, except on
+     * one member: its new replica only joins after its old one has gone.
      */
     private List<GroupChange> wanted() {
         List<GroupChange> wanted = new ArrayList<>();
@@ -97,7 +98,10 @@ record GroupPlanner(
                 && hasFreeUrls(member, assignment);
     }
 
-    /** The log refuses URLs that another replica has. That one is about to go, or to move. */
+    /**
+     * Whether no other replica has one of the member's URLs. The group would refuse the change
+     * until that replica has been removed or updated.
+     */
     private boolean hasFreeUrls(ClusterMember member, long replicaId) {
         return group.members().values().stream()
                 .filter(other -> other.id() != replicaId)
@@ -114,6 +118,9 @@ record GroupPlanner(
         };
     }
 
+    /**
+     * Whether a replica is to be removed: its member is leaving or gone, or has a newer replica.
+     */
     private boolean mustGo(long replicaId) {
         ClusterMember member = memberOf(replicaId);
         return member == null

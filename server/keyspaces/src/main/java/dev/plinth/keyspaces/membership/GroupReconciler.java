@@ -22,15 +22,16 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes the changes that {@link GroupPlanner} chooses for the groups that this member leads, one at
- * a time in each. Only a group that is not settled has a task, and costs anything.
+ * Carries out the changes that {@link GroupPlanner} chooses for the groups that this member leads,
+ * one at a time in each. Only a group that is not settled has a task, and costs anything.
  *
- * <p>What raft knows about the followers of a quiescent group may be hours old. So a change follows
- * a recent entry of this leader, a probe or the change before it, and only counts on the replicas
- * that have stored that entry. Only the agent's thread calls this, except for {@link #isChanging}.
+ * <p>What raft knows about the followers of a quiescent group may be hours old. So each change
+ * needs a recent entry of this leader as a <em>proof</em>: a probe, or the previous change. The
+ * change counts only on the replicas that have stored that entry. Only the agent's thread calls
+ * this, except for {@link #isChanging}.
  */
 final class GroupReconciler {
-    /** Each change syncs a log on every member. */
+    /** How many groups are changed at a time. Each change syncs a log on every member. */
     static final int RUNNING_MAX = 32;
 
     /** For how long an entry proves that its replicas work. */
@@ -44,13 +45,16 @@ final class GroupReconciler {
     /** A few failures are usual when the leader changes, or a learner is a little behind. */
     private static final int QUIET_FAILURES = 3;
 
-    /** A pause is this part of the time that a task has waited so far. */
+    /** A pause is the time that a task has waited so far, divided by this. */
     private static final int PAUSE_DIVISOR = 8;
 
     private static final long TIMEOUT_NANOS = SECONDS.toNanos(10);
     private static final long HAND_OVER_NANOS = SECONDS.toNanos(2);
 
-    /** An entry after {@code index} was applied at that time. */
+    /**
+     * The leader has applied an entry after {@code index}, in {@code term}, at the time {@code
+     * nanos}.
+     */
     private record Proof(long term, long index, long nanos) {}
 
     private static final class Task {
@@ -77,16 +81,19 @@ final class GroupReconciler {
     private final Map<Long, Task> tasks = new HashMap<>();
     private final NavigableSet<Task> waiting = new TreeSet<>(EARLIEST);
 
-    /** An operator waits for these, so they do not wait for the others. */
+    /**
+     * The waiting tasks of keyspaces that are being created. They bypass {@link #RUNNING_MAX},
+     * because an operator waits for them.
+     */
     private final NavigableSet<Task> creations = new TreeSet<>(EARLIEST);
 
-    /** Their {@code dueAt} is their deadline. */
+    /** The tasks with a step under way. Their {@code dueAt} is the step's deadline. */
     private final Set<Task> running = new LinkedHashSet<>();
 
     private final Set<Long> changing = ConcurrentHashMap.newKeySet();
 
     /**
-     * @param keyspaces finds one by its cluster ID
+     * @param keyspaces finds a keyspace by its cluster ID
      */
     GroupReconciler(
             MembershipContext context,
@@ -99,7 +106,9 @@ final class GroupReconciler {
         this.log = log;
     }
 
-    /** Something about a group may have changed. */
+    /**
+     * Schedules a task for a group if it needs one. Call this whenever the group may have changed.
+     */
     void consider(long clusterId) {
         if (tasks.containsKey(clusterId) || planner(clusterId, context.group(clusterId)) != null) {
             Task task = tasks.computeIfAbsent(clusterId, Task::new);
@@ -147,7 +156,7 @@ final class GroupReconciler {
         return running.size() < RUNNING_MAX;
     }
 
-    /** Null if there is nothing to do for this member. */
+    /** Returns the planner for a group; null unless this member leads it and it needs a change. */
     private @Nullable GroupPlanner planner(long clusterId, @Nullable RaftGroup group) {
         Keyspace keyspace = keyspaces.apply(clusterId);
         if (keyspace == null || group == null || !group.isLeader()) {
@@ -264,7 +273,10 @@ final class GroupReconciler {
         plan(task, FAILURE_PAUSE_NANOS_MIN << Math.min(task.failures++, FAILURE_DOUBLINGS_MAX));
     }
 
-    /** No event tells that a replica has caught up. */
+    /**
+     * Looks at the group again later. This polls, because no event tells that a replica has caught
+     * up.
+     */
     private void pause(Task task) {
         long waited = mailbox.now() - task.waitingSince;
         plan(task, Math.clamp(waited / PAUSE_DIVISOR, PAUSE_NANOS_MIN, PAUSE_NANOS_MAX));

@@ -10,9 +10,10 @@ import java.util.Set;
 import java.util.function.BiPredicate;
 
 /**
- * Decides which of its groups a member hands over, so that all lead equally many. It evens out the
- * busiest groups first, and fills up with the others. All members work out the same shares, so they
- * can act at the same time, and no group moves twice.
+ * Decides which leaderships of keyspaces this member hands over, so that all members lead equally
+ * many groups. Each group has a <em>level</em> from 0 to 2 for its rate of writes. The busiest
+ * level is evened out first, and the lower levels make up for what remains uneven. All members work
+ * out the same shares, so they can act at the same time, and no group moves twice.
  *
  * @param sharers the members that should lead. If this one is not among them, it gives all away
  * @param mayMove whether a group, by its cluster ID, may go to a member
@@ -34,7 +35,10 @@ record LeaderBalanceRules(
 
     record Move(long clusterId, long memberId) {}
 
-    /** A group keeps its level down to half the rate that has raised it. */
+    /**
+     * Returns the level for a rate of writes. So that it does not flap, a group keeps its level
+     * down to half the rate that has raised it.
+     */
     static int level(double entriesPerSecond, int before) {
         int level = 0;
         while (level < LEVEL_MAX
@@ -67,6 +71,9 @@ record LeaderBalanceRules(
         return moves;
     }
 
+    /**
+     * Adds the moves for this member's groups of one level, and updates the counts of led groups.
+     */
     private void give(List<Long> own, Map<Long, Integer> counts, List<Move> moves) {
         Map<Long, Integer> room = room(counts);
         boolean isSharer = sharers.contains(selfId);
@@ -89,10 +96,13 @@ record LeaderBalanceRules(
         }
     }
 
-    /** How far each member is below its share, once those before this one have given theirs. */
+    /**
+     * Returns how far each member is below its share. It assumes that the members which come before
+     * this one in the common order have already given their surplus away.
+     */
     private Map<Long, Integer> room(Map<Long, Integer> counts) {
         int total = counts.values().stream().mapToInt(it -> it).sum();
-        // The remainder stays with those that have the most.
+        // If the groups do not divide evenly, the members that lead the most keep one more.
         List<Long> order =
                 sharers.stream()
                         .sorted(

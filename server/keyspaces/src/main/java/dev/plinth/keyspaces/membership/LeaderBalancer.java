@@ -15,18 +15,21 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Hands over groups while this member leads more than its share. Each member has a replica of every
- * keyspace, so it knows all leaders and how busy they are. It only asks the others when it wants to
- * give them something.
+ * Spreads the leaders of keyspaces: it hands over leaderships while this member has more than its
+ * share. Each member has a replica of every keyspace, so it knows all leaders and how busy they
+ * are. It surveys the other members only when it wants to hand something over.
  *
- * <p>A leadership that came from a member that has run ever since was moved on purpose, by an
- * operator or by this class, or else the network is bad. In each case it stays for a good while.
- * Only the agent's thread calls this.
+ * <p>If this member took over from a leader that has run ever since, then an operator or this class
+ * has moved the leadership on purpose, or the network is bad. In each case the leadership stays
+ * here for {@link #HOLD_NANOS}. Only the agent's thread calls this.
  */
 final class LeaderBalancer {
     static final long HOLD_NANOS = MINUTES.toNanos(30);
 
-    /** A member that has just started is slow, and may be about to fail again. */
+    /**
+     * How long a member must have run before it gets leaderships. A member that has just started is
+     * slow, and may be about to fail again.
+     */
     static final long SETTLING_NANOS = SECONDS.toNanos(30);
 
     /** How long the shares wait for a voter, so that its restart moves nothing among the others. */
@@ -34,7 +37,7 @@ final class LeaderBalancer {
 
     private static final long ROUND_NANOS = SECONDS.toNanos(10);
 
-    /** After a round that could not move what it wanted. */
+    /** The pause after a round that could not move what it wanted. */
     private static final long BACKOFF_NANOS = MINUTES.toNanos(1);
 
     /** How long transfers may take, and the pause before the next ones. */
@@ -69,7 +72,7 @@ final class LeaderBalancer {
         this.log = log;
     }
 
-    /** A group's leader may have changed. */
+    /** Notes a group's current leader. Call this whenever it may have changed. */
     void consider(long clusterId) {
         RaftGroup group = context.group(clusterId);
         if (group == null) {
@@ -159,7 +162,10 @@ final class LeaderBalancer {
         return sharers.size() < context.members().confState().voters().size();
     }
 
-    /** A damaged member waits for nobody, since its groups cannot follow the catalog. */
+    /**
+     * Whether to go on waiting for an absent voter before the others share its part. A damaged
+     * member waits for nobody, since its groups cannot follow the catalog.
+     */
     private boolean waitsForVoter() {
         incompleteSince = Math.min(incompleteSince, mailbox.now());
         return !context.isDamaged() && mailbox.now() - incompleteSince < ABSENCE_NANOS;
@@ -222,6 +228,7 @@ final class LeaderBalancer {
                 : 0;
     }
 
+    /** Whether a leadership came here recently from a member that still runs, and so must stay. */
     private boolean isHeld(MembershipSurvey survey, long clusterId) {
         Seen known = seen.get(clusterId);
         if (known == null || known.formerLeaderId == 0) {

@@ -12,7 +12,7 @@ import dev.plinth.server.state.cluster.ClusterView;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
-/** A running member. */
+/** Implements {@link MembershipContext} with the parts of a running member. */
 record LocalMembershipContext(
         LocalKeyspaces keyspaces,
         ConsensusMember main,

@@ -18,13 +18,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The group of a running replica.
+ * Implements {@link RaftGroup} with the parts of a running replica.
  *
  * @param calls must not do the checks of {@code --strict-reconfig-check}, which take five seconds
  */
 record LocalRaftGroup(ConsensusMember member, Membership membership, ClusterCalls calls)
         implements RaftGroup {
-    /** The followers of a busy group always lack the entries that are on their way. */
+    /**
+     * How many entries a replica may lack and still count as caught up. The followers of a busy
+     * group always lack the entries that are on their way.
+     */
     private static final long LAG_MAX = 1000;
 
     @Override
@@ -86,7 +89,8 @@ record LocalRaftGroup(ConsensusMember member, Membership membership, ClusterCall
     public CompletableFuture<?> take(GroupChange change) {
         CompletionStage<?> done =
                 switch (change) {
-                    // Listing the alarms needs no permission, and works during any of them.
+                    // The probe is an entry that lists the alarms. That needs no permission, and
+                    // works during any of them.
                     case GroupChange.Probe() ->
                             new InternalProposer(member)
                                     .executed(

@@ -7,7 +7,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 
-/** Brings work to the agent's thread, and tells its time. Any thread. */
+/**
+ * Passes tasks from any thread to the thread of the {@link MembershipController}, and is that
+ * agent's clock. Any thread.
+ */
 final class Mailbox {
     static final long NEVER = Long.MAX_VALUE;
 
@@ -39,7 +42,7 @@ final class Mailbox {
         wake();
     }
 
-    /** Continues on the agent's thread. */
+    /** Runs {@code next} or {@code failed} on the agent's thread, once the stage has completed. */
     <T> void then(CompletionStage<T> stage, Consumer<T> next, Consumer<RefusedException> failed) {
         var _ =
                 stage.whenComplete((result, failure) ->
@@ -49,7 +52,7 @@ final class Mailbox {
                                         : () -> failed.accept(RefusedException.of(failure))));
     }
 
-    /** Only for the agent's thread. Returns how many tasks there were. */
+    /** Runs the posted tasks, and returns their number. Only for the agent's thread. */
     int runAll() {
         int done = 0;
         for (Runnable task; (task = work.poll()) != null; done++) {

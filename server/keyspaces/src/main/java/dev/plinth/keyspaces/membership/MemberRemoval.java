@@ -19,9 +19,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * Removes one member. It checks that the keyspaces can do without it, marks it as leaving, waits
- * until their leaders have removed it, and then removes it from the cluster. If that fails, it
- * withdraws the mark, and the member gets new assignments.
+ * Removes one member from a cluster with keyspaces. It checks that the keyspaces can do without the
+ * member, marks it as leaving in the catalog, waits until each keyspace's leader has removed its
+ * replica, and then removes it from the cluster. If that fails, it withdraws the mark, and the
+ * member gets new assignments.
  *
  * <p>The mark is all that is stored, so another member may continue, even at the same time. Only
  * the agent's thread calls this.
@@ -30,15 +31,21 @@ final class MemberRemoval {
     /** Without progress for this long, the mark is withdrawn. */
     static final long STALL_NANOS = SECONDS.toNanos(60);
 
-    /** A caller learns what is in the way before etcdctl gives up, which is after five seconds. */
+    /**
+     * Without progress for this long, a caller gets an error. So it learns what is in the way
+     * before etcdctl gives up, which is after five seconds.
+     */
     private static final long CALLER_STALL_NANOS = SECONDS.toNanos(3);
 
-    /** An objection may be over in a moment, for example after a promotion. */
+    /**
+     * How long a failed precondition is checked again. It may be met in a moment, for example after
+     * a promotion.
+     */
     private static final long OBJECTION_NANOS = SECONDS.toNanos(2);
 
     private static final long PAUSE_NANOS = MILLISECONDS.toNanos(100);
 
-    /** Reports grow with the catalog. */
+    /** More keyspaces lengthen the pause between surveys, because they make the reports larger. */
     private static final long PAUSE_NANOS_PER_KEYSPACE = MILLISECONDS.toNanos(1) / 2;
 
     private record Caller(CompletableFuture<List<ClusterMember>> result, long since) {}
@@ -108,7 +115,8 @@ final class MemberRemoval {
             succeed(cluster.list());
         } else if (!cluster.members().containsKey(id)
                 || cluster.confState().voters().equals(List.of(id))) {
-            // The cluster refuses this in its own words.
+            // The member is unknown or the last voter. The main store refuses that with etcd's own
+            // error.
             finish();
         } else if (hasMark) {
             await(rules.remaining(id));
@@ -134,7 +142,8 @@ final class MemberRemoval {
         } else if (mailbox.now() - progressAt < OBJECTION_NANOS) {
             pause();
         } else {
-            // Nothing has changed yet. Later errors are Unknown, since it may still be removed.
+            // Nothing has changed yet, so this is a definite refusal. Later errors have the status
+            // Unknown, since the member may still be removed.
             refuse(
                     RefusedException.of(
                             EtcdError.REMOVAL_REFUSED,
@@ -161,6 +170,7 @@ final class MemberRemoval {
         }
     }
 
+    /** Removes the member from the main store. */
     private void finish() {
         List<Keyspace> deleted =
                 context.catalog().keyspaces().stream()
@@ -196,6 +206,10 @@ final class MemberRemoval {
         }
     }
 
+    /**
+     * Handles a round that has not finished the removal: it tells the callers that have waited too
+     * long, and withdraws the mark after {@link #STALL_NANOS} without progress.
+     */
     private void stalled(String why) {
         long now = mailbox.now();
         if (now - progressAt >= STALL_NANOS) {

@@ -14,12 +14,16 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * The removals that this member drives. The main store's leader also brings every mark to an end,
- * since the member that has set it may be gone: it continues the removal, or else withdraws the
- * mark. Only the agent's thread calls this, except for {@link #ask}.
+ * Keeps track of each {@link MemberRemoval} that this member runs. The main store's leader also
+ * takes over every member that stays marked as leaving, since the member that has set the mark may
+ * be gone: it continues the removal, or else withdraws the mark. Only the agent's thread calls
+ * this, except for {@link #ask}.
  */
 final class MemberRemovals {
-    /** Most removals are over by then, so they have one driver. */
+    /**
+     * How old a mark must be before the leader takes over. Most removals are over by then, so only
+     * one member runs them.
+     */
     private static final long ADOPTION_NANOS = SECONDS.toNanos(5);
 
     private static final long WATCH_NANOS = SECONDS.toNanos(1);
@@ -97,7 +101,8 @@ final class MemberRemovals {
                 _ -> watchSoon(),
                 reason -> {
                     watchSoon();
-                    // Then the cluster's own checks have refused it, all this time.
+                    // No removal has begun here, so the main store's own checks have refused it all
+                    // this time.
                     if (!driven.containsKey(id) && age(id) >= MemberRemoval.STALL_NANOS) {
                         log.warn(
                                 "giving up the removal of a member",

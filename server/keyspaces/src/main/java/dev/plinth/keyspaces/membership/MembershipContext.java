@@ -7,7 +7,10 @@ import dev.plinth.server.state.cluster.ClusterView;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
-/** All that this package sees of its member, and does with it. Any thread; nothing blocks. */
+/**
+ * The interface through which this package reads and changes the state of its member. Tests replace
+ * it. Any thread; nothing blocks.
+ */
 interface MembershipContext {
     long memberId();
 
@@ -16,10 +19,10 @@ interface MembershipContext {
     /** The members of the cluster. */
     ClusterView members();
 
-    /** Null unless its replica runs here. */
+    /** Returns a keyspace's group; null unless its replica runs here. */
     @Nullable RaftGroup group(long clusterId);
 
-    /** Whether its replica does not run here, and is not just starting. */
+    /** Whether a keyspace's replica does not run here, and is not just starting. */
     boolean hasTrouble(long clusterId);
 
     /** Whether another member is connected. */

@@ -22,8 +22,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One member's part in keeping all keyspaces on the cluster's members. It has neither sockets nor
- * threads, and never blocks.
+ * The agent that makes the raft groups of all keyspaces follow the cluster's members. Each member
+ * runs one. It has neither sockets nor threads, and never blocks.
  *
  * <p>No member commands another. The catalog and the main store's members say what should be, and
  * each group's leader moves toward that ({@link GroupReconciler}). Changes of the cluster wait for
@@ -89,13 +89,13 @@ public final class MembershipController implements Agent {
         return members;
     }
 
-    /** Sets what asks for the next turn. */
+    /** Sets the action that asks for the agent's next turn, and runs it once. */
     public void wakeWith(Runnable waker) {
         mailbox.wakeWith(waker);
         waker.run();
     }
 
-    /** What this member tells the others, as JSON. Any thread. */
+    /** Returns this member's {@link MembershipReport} as JSON. Any thread. */
     public String report() {
         return surveyor.json();
     }
@@ -145,7 +145,10 @@ public final class MembershipController implements Agent {
         return done;
     }
 
-    /** Only a change of the members concerns all groups. */
+    /**
+     * Looks at the groups that a change of the catalog or of the members affects. Only a change of
+     * the members affects all groups.
+     */
     private void noticeMainStore() {
         Catalog newCatalog = context.catalog();
         ClusterView newCluster = context.members();

@@ -26,7 +26,10 @@ import org.jspecify.annotations.Nullable;
 public final class MembershipEndpoint {
     private static final int REPORT_BYTES_MAX = 4 << 20;
 
-    /** For the hand-over. Raft gives up a transfer after one election timeout. */
+    /**
+     * How many election timeouts a stopping member waits for the transfers of its leaderships. Raft
+     * gives up a transfer after one.
+     */
     private static final int ELECTION_TIMEOUTS = 2;
 
     private final RunningMember member;
@@ -36,7 +39,10 @@ public final class MembershipEndpoint {
         this.member = member;
     }
 
-    /** Only adds the route. Call this in {@code MemberExtension.attach}. */
+    /**
+     * Adds the peer route for reports, and starts nothing. Call this in {@code
+     * MemberExtension.attach}.
+     */
     public static MembershipEndpoint attach(RunningMember member) {
         MembershipEndpoint port = new MembershipEndpoint(member);
         member.serve(
@@ -45,7 +51,8 @@ public final class MembershipEndpoint {
     }
 
     /**
-     * Call this once, as soon as the catalog is not empty. At a start, that is in attach.
+     * Starts the controller. Call this once, as soon as the catalog is not empty. At a member's
+     * start, that is in {@code MemberExtension.attach}.
      *
      * @param runner runs an agent until after {@link #handOver}, and returns its waker
      */
@@ -95,7 +102,10 @@ public final class MembershipEndpoint {
         }
     }
 
-    /** A report of a thousand keyspaces would hold up an event loop. */
+    /**
+     * Returns the threads that write and parse reports. A report of a thousand keyspaces would hold
+     * up an event loop.
+     */
     private static Executor background(RunningMember member) {
         return member.services().threads().background();
     }

@@ -13,8 +13,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keyspaces' say in changes of the cluster. The checks need neither a quorum of the main store
- * nor a turn of the agent, since a member that stops or is damaged may have neither.
+ * Lets the keyspaces refuse or delay a change of the cluster's members, by the {@link
+ * PreconditionRules}. The checks need neither a quorum of the main store nor a turn of the agent,
+ * since a member that stops or is damaged may have neither.
  *
  * <p>The steward asks {@link #checkRemoval} before it takes a step. Every removal, also an
  * operator's, then goes through {@link #remove}, where {@link MemberRemoval} makes the same check.
@@ -23,8 +24,9 @@ record MembershipPreconditions(
         MembershipContext context, MembershipSurveyor surveyor, MemberRemovals removals)
         implements DependentGroups {
     /**
-     * Nobody knows what will start under a new ID. An etcd that votes could lead, and would then
-     * replace the catalog with its outdated copy. It would also remove members without asking.
+     * Refuses to add a member as a voter while there are keyspaces, because nobody knows which
+     * program will start under the new ID. An etcd that votes could lead, and would then replace
+     * the catalog with its outdated copy. It would also remove members without asking.
      */
     @Override
     public CompletionStage<Void> checkNewVoter() {

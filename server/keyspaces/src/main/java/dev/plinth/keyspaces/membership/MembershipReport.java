@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  * JSON, so they must not change.
  *
  * @param upNanos for how long it has run its keyspaces
- * @param isDamaged as {@link MembershipContext#isDamaged}
+ * @param isDamaged whether its main store no longer applies entries, so that its catalog falls
+ *     behind
  * @param leaving the members that its catalog marked for removal before it looked at its replicas
  * @param replicas those that run, by cluster ID
  * @param troubled the keyspaces whose replicas do not run, and are not just starting
@@ -34,7 +35,7 @@ record MembershipReport(
     /**
      * A leader's view of its group.
      *
-     * @param isChanging as {@link GroupReconciler#isChanging}
+     * @param isChanging whether a change of the group is under way
      */
     record Led(List<Long> voters, List<Long> learners, Set<Long> caughtUp, boolean isChanging) {
         Led {

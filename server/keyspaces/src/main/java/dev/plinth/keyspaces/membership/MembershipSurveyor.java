@@ -19,7 +19,7 @@ import java.util.function.LongPredicate;
 final class MembershipSurveyor {
     static final long TIMEOUT_NANOS = 2_000_000_000L;
 
-    /** A member that only creates keyspaces never loads this. */
+    /** Loads Gson at its first use. A member that only creates keyspaces never needs it. */
     private static final class Json {
         static final Gson GSON = new Gson();
 
@@ -37,7 +37,7 @@ final class MembershipSurveyor {
         this.isChanging = isChanging;
     }
 
-    /** From now on, the others do not count on this member. */
+    /** Marks this member as stopping in its reports, so that the others no longer count on it. */
     void stop() {
         isStopping = true;
     }
@@ -69,7 +69,8 @@ final class MembershipSurveyor {
             }
         }
         return CompletableFuture.allOf(requests.toArray(CompletableFuture<?>[]::new))
-                // The rules count on no member that is silent.
+                // A failed request only leaves that member without a report, and the rules count on
+                // no such member.
                 .handle((_, _) -> {
                     reports.put(context.memberId(), own());
                     return new MembershipSurvey(reports);
@@ -105,7 +106,8 @@ final class MembershipSurveyor {
         if (leaderId != group.id()) {
             return new MembershipReport.Running(group.id(), term, leaderId, null);
         }
-        // In this order, a removal that shows in the view has either ended or is reported.
+        // The view is read before isChanging. So a removal that shows in the view has either ended,
+        // or is reported as under way.
         ConfState view = group.view().confState();
         var led =
                 new MembershipReport.Led(

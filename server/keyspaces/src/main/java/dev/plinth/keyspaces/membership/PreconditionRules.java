@@ -15,7 +15,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the keyspaces say to a change of the cluster. An objection names them; null means consent.
+ * Decides from a survey whether the keyspaces allow a change of the cluster's members. Each method
+ * named {@code against...} returns an objection, which is a text that names the keyspaces in the
+ * way, or null if the change may go ahead.
  *
  * <p>Only active keyspaces object. One that is being created has nothing to lose. A deleted one
  * follows the members if it comes back, and deleting is the way out if one is broken for good.
@@ -24,7 +26,7 @@ record PreconditionRules(
         long selfId, Catalog catalog, ClusterView cluster, MembershipSurvey survey) {
     private static final int NAMES_MAX = 10;
 
-    /** Whether all keyspaces keep their majority while these members are down. */
+    /** Objects unless all keyspaces keep their majority while these members are down. */
     @Nullable String againstAbsence(Set<Long> absent) {
         List<Keyspace> weak = new ArrayList<>();
         List<Keyspace> leaderless = new ArrayList<>();
@@ -45,8 +47,8 @@ record PreconditionRules(
     }
 
     /**
-     * Whether all keyspaces can remove a member, and work without it. Even a broken one objects,
-     * since the member may have its last good copy.
+     * Objects unless all keyspaces can remove a member, and work without it. Even a broken keyspace
+     * objects, since the member may have its last good copy.
      */
     @Nullable String againstRemoval(long memberId, Set<Long> absent) {
         List<Keyspace> weak = new ArrayList<>();
@@ -69,7 +71,7 @@ record PreconditionRules(
         return objection(weak, "too few replicas would work in ", leaderless);
     }
 
-    /** Whether a learner runs the keyspaces, and has caught up in all that can work. */
+    /** Objects unless a learner has caught up in every keyspace that is not broken. */
     @Nullable String againstPromotion(long memberId) {
         if (catalog.leaving().contains(memberId)) {
             return "member " + name(cluster, memberId) + " is being removed";
@@ -96,7 +98,7 @@ record PreconditionRules(
                 behind, "member " + name(cluster, memberId) + " has not caught up in ", leaderless);
     }
 
-    /** The keyspaces that have not proved that they are rid of a leaving member. */
+    /** The keyspaces that have not proved that they have removed a leaving member's replica. */
     List<Keyspace> remaining(long memberId) {
         return catalog.keyspaces().stream()
                 .filter(keyspace -> keyspace.state() != Keyspace.State.DELETED)
@@ -124,8 +126,9 @@ record PreconditionRules(
     }
 
     /**
-     * A damaged member that asks about itself may have missed a deletion, and would never get its
-     * repair. The member that removes it checks again, with a current catalog.
+     * Whether the keyspace may have been deleted without this member's knowledge. A damaged member
+     * that asks about itself may have missed a deletion, and would never get its repair. The member
+     * that removes it checks again, with a current catalog.
      */
     private boolean mayBeDeleted(long memberId, Keyspace keyspace) {
         MembershipReport report = survey.reports().get(memberId);
@@ -137,7 +140,10 @@ record PreconditionRules(
                         .noneMatch(other -> other.replicas().containsKey(keyspace.clusterId()));
     }
 
-    /** Whether so many voters cannot run it that waiting does not help. Silence proves nothing. */
+    /**
+     * Whether so many voters report that they cannot run a keyspace that waiting does not help. A
+     * silent voter does not count as such.
+     */
     private boolean isBroken(Keyspace keyspace) {
         return !Quorum.isMajority(
                 cluster.confState().voters(),

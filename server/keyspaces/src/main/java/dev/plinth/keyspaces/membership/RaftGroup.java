@@ -13,21 +13,22 @@ interface RaftGroup {
     /**
      * Raft's state at one moment.
      *
-     * @param stored how far each replica has the log; empty unless this one leads, and stays
+     * @param stored the last index that each replica has stored; empty unless this replica leads,
+     *     and is not transferring its leadership
      */
     record Progress(long term, long appliedIndex, Map<Long, Long> stored) {}
 
     /** The ID of the replica here. */
     long id();
 
-    /** A replica's ID; 0 if there is none. */
+    /** The ID of the leading replica; 0 if there is none. */
     long leaderId();
 
     long term();
 
     long appliedIndex();
 
-    /** Its replicas. */
+    /** The group's replicas. */
     ClusterView view();
 
     /** On the leader, the replicas that had about all of the log when they were last heard. */
@@ -35,7 +36,7 @@ interface RaftGroup {
 
     CompletableFuture<Progress> inspect();
 
-    /** A caller that stops waiting must complete the future. */
+    /** Carries out a change. A caller that stops waiting must complete or cancel the future. */
     CompletableFuture<?> take(GroupChange change);
 
     default boolean isLeader() {

@@ -9,17 +9,21 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Hands over all groups of a member that stops, at the same time, and evenly among the warm voters.
- * Any voter that stays is better than an election. It needs no turn of the agent, which may have
- * stopped.
+ * Hands over all leaderships of keyspaces when a member stops. The transfers run at the same time,
+ * and are spread evenly over the voters whose processes are warm. If there is no such voter, any
+ * voter that keeps running is better than an election. This needs no turn of the agent, which may
+ * have stopped.
  */
 record StopHandover(MembershipContext context, MembershipSurveyor surveyor) {
     private static final long HASTE_NANOS = 250_000_000L;
 
-    /** Completes when all transfers have ended. One that is not taken up never ends. */
+    /**
+     * Completes when all transfers have ended. A transfer to a replica that does not take over
+     * never ends.
+     */
     CompletableFuture<?> run() {
         surveyor.stop();
-        // Another member may have given this one a group meanwhile.
+        // The second round is for the leaderships that other members have given this one meanwhile.
         return round().thenCompose(_ -> round());
     }
 
@@ -67,7 +71,10 @@ record StopHandover(MembershipContext context, MembershipSurveyor surveyor) {
         return CompletableFuture.allOf(transfers.toArray(CompletableFuture<?>[]::new));
     }
 
-    /** A connected member may just have been too slow for the survey. */
+    /**
+     * Whether a replica may be running and staying. A connected member without a report counts,
+     * because it may just have been too slow for the survey.
+     */
     private boolean mayRun(
             MembershipSurvey survey, MembershipSurvey.Leader leader, long replicaId) {
         return survey.reportOf(replicaId) == null

@@ -13,12 +13,13 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 
 /**
- * Keeps the end of the disk from the keyspaces, whose quotas may add up to more than it has. A full
- * disk would stop every store, also the main one.
+ * Keeps keyspaces from using the last free space of a disk, because their quotas may add up to more
+ * than the disk has. A full disk would stop every store, also the main one.
  *
- * <p>The reserve is a tenth of the disk, and at most 2 GiB. Once it is touched, the keyspaces whose
- * files have at least the mean size may not grow. Once half of it is gone, none may. Deletes,
- * compactions and defragmentations go on, and the refusals end when there is room again.
+ * <p>The reserve is a tenth of the disk, and at most 2 GiB. Once the free space falls below it, the
+ * keyspaces whose files have at least the mean size may not grow. Once half of it is gone, none
+ * may. Deletes, compactions and defragmentations go on, and the refusals end when there is room
+ * again.
  *
  * <p>Any thread. It looks at the disk when it is asked, at most ten times a second.
  */
@@ -42,7 +43,7 @@ public final class DiskReserve {
 
     private volatile boolean isExhausted;
 
-    /** Only smaller keyspaces may grow. */
+    /** Only keyspaces with fewer bytes than this may grow. */
     private volatile long sizeLimit = ANY_SIZE;
 
     DiskReserve(Disk disk, Path directory, Clock clock, Log log) {

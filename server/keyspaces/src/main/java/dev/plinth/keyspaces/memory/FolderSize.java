@@ -9,7 +9,10 @@ import java.nio.file.Path;
 public final class FolderSize {
     private FolderSize() {}
 
-    /** The size of a file, or of all files below a folder. What is gone or unreadable has none. */
+    /**
+     * The size of a file, or of all files below a folder. A file that is gone or unreadable counts
+     * as 0.
+     */
     public static long of(Disk disk, Path path) {
         try {
             FileStatus status = disk.status(path);

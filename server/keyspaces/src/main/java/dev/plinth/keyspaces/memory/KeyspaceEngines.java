@@ -27,8 +27,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the engines of all replicas on a member have in common: settings that keep them small, and
- * the memory and the disk that they share with the main store. Any thread.
+ * What the storage engines (log and database) of all replicas on a member have in common: settings
+ * that keep them small, and the memory and the disk that they share with the main store. Any
+ * thread.
  */
 public final class KeyspaceEngines implements ReplicaEngines {
     private static final long QUIET_SEGMENT_BYTES = 256 << 10;
@@ -53,10 +54,13 @@ public final class KeyspaceEngines implements ReplicaEngines {
      */
     private static final int SPILL_BYTES = 2 << 20;
 
-    /** Nothing is charged for the up to 5 MiB of history that a keyspace reads for watchers. */
+    /**
+     * One keyspace at a time may read history for its watchers per this much heap. Such a read
+     * holds up to 5 MiB, which no budget is charged for.
+     */
     private static final long HEAP_BYTES_PER_HISTORY_READ = 64 << 20;
 
-    /** Watch messages may exceed the budgets of all keyspaces by such a part of their total. */
+    /** Watch messages may exceed the budgets of all keyspaces by their total divided by this. */
     private static final int OVERCOMMIT_PARTS = 4;
 
     /** The least that is worth guaranteeing: two calls at once, and about 2,000 keys. */
@@ -83,21 +87,23 @@ public final class KeyspaceEngines implements ReplicaEngines {
     private volatile @Nullable Reclaimer reclaimer;
 
     /**
-     * @param memory the main store's; its services must exist
+     * @param memory the main store's quotas; its services must exist
      */
     public KeyspaceEngines(OpenedMember main, StoreQuotas memory) {
         this(main.around(), writePathOf(main), memory);
     }
 
     /**
-     * @param writePath measuring it again for each replica would take too long
+     * @param writePath how the main store writes its log. Measuring that again for each replica
+     *     would take too long
      */
     public KeyspaceEngines(MemberContext main, WritePath writePath, StoreQuotas memory) {
         this(main, writePath, memory, SharedDisk.LOG_BYTES_MIN);
     }
 
     /**
-     * @param logBytesMin what each log may take in any case. A simulation never reaches a server's
+     * @param logBytesMin the size that each log may reach in any case. A simulation passes less,
+     *     because it would never reach a server's value
      */
     public KeyspaceEngines(
             MemberContext main, WritePath writePath, StoreQuotas memory, long logBytesMin) {
@@ -165,7 +171,10 @@ public final class KeyspaceEngines implements ReplicaEngines {
         return options;
     }
 
-    /** The limits that only keyspaces have come out of the shared part of the heap. */
+    /**
+     * Returns how much of this kind all stores have together. The memory for settings, tokens and
+     * open calls, which only keyspaces limit, is taken from the shared part of the heap.
+     */
     @Override
     public long totalBytes(Kind kind) {
         long shared = mainMemory.of(Kind.SHARED).totalBytes();
@@ -208,7 +217,10 @@ public final class KeyspaceEngines implements ReplicaEngines {
         return disk.keepsStopped(clusterId);
     }
 
-    /** Call this before the first replica joins. Without it, nothing is taken back. */
+    /**
+     * Sets how memory is taken back from a keyspace. Call this before the first replica joins.
+     * Without it, nothing is taken back.
+     */
     public void reclaimWith(Reclaimer newReclaimer) {
         reclaimer = newReclaimer;
     }

@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
  * Lends memory for watch messages that exceed their keyspace's budget. A message cannot be divided,
  * and the budget of one keyspace among many may never be large enough for it.
  *
- * <p>All loans of the process stay within a limit, but a single one may have any size. Keyspaces
- * get them in turns. While one waits, a keyspace that keeps a loan for seconds has to give it back.
- * So clients that never read delay the others, but cannot stop them.
+ * <p>All loans of the process stay within a limit, but a loan that is the only one may have any
+ * size. Keyspaces get loans in turn. While a keyspace waits, any keyspace that keeps a loan for
+ * seconds has to give it back. So clients that never read delay the others, but cannot stop them.
  *
  * <p>Any thread. Nothing here blocks, and no callback runs with the lock held.
  */
@@ -59,7 +59,9 @@ public final class OvercommitPool {
             this.bytes = bytes;
         }
 
-        /** Further calls do nothing. May run the waiters of other keyspaces. */
+        /**
+         * Gives the memory back. Further calls do nothing. May run the waiters of other keyspaces.
+         */
         public void repay() {
             synchronized (OvercommitPool.this) {
                 if (loans.remove(this)) {
@@ -87,7 +89,7 @@ public final class OvercommitPool {
         }
 
         /**
-         * Returns null if the caller has to wait.
+         * Returns a loan, or null if the caller has to wait.
          *
          * @param waiter stands for the caller, and runs when it should ask again; must not take
          *     long
@@ -117,7 +119,7 @@ public final class OvercommitPool {
             return loan;
         }
 
-        /** The waiter will not ask again. */
+        /** Removes a waiter that will not ask again. */
         public void forget(Runnable waiter) {
             synchronized (OvercommitPool.this) {
                 if (!waiters.remove(waiter) || !waiters.isEmpty()) {
@@ -151,7 +153,10 @@ public final class OvercommitPool {
         return loans.isEmpty() || lentBytes + bytes <= limitBytes;
     }
 
-    /** Follows each change. It tells the first keyspace if there is room for it. */
+    /**
+     * Tells the first keyspace in the queue if there is room for its loan. Call this after each
+     * change.
+     */
     private void callNext() {
         List<Runnable> told = List.of();
         boolean needsReview;
@@ -180,6 +185,10 @@ public final class OvercommitPool {
         }
     }
 
+    /**
+     * Runs each second while keyspaces wait. It takes overdue loans back, or drops a keyspace that
+     * has not used its turn.
+     */
     private void review() {
         Set<Account> overdue = new LinkedHashSet<>();
         synchronized (this) {

@@ -15,13 +15,14 @@ import java.util.function.LongSupplier;
  * Divides one kind of memory between the main store and the keyspaces, by need.
  *
  * <p>Each store has a guaranteed part: the main store a sixteenth, and the keyspaces an eighth
- * together. Beyond that, a store may take seven eighths of what the others leave. So a store that
- * floods is stopped while there is still much left for the next one. Several that flood get equal
- * parts as their memory turns over.
+ * together. The rest is the <em>common part</em>, of which a store may take seven eighths of what
+ * the others leave. So a store that floods is stopped while there is still much left for the next
+ * one. Several stores that flood end up with equal parts, as they free memory and ask for it again.
  *
- * <p>Some memory does not turn over. So when a store falls short below its equal share, nobody may
- * grow beyond such a share for a minute. If that does not help within a second, the keyspace that
- * holds the most has to give it back, and then the next.
+ * <p>Some memory is held for long. So when a store is refused memory although it has less than an
+ * equal share, no store may grow beyond such a share (the <em>ration</em>) for a minute. If that
+ * does not help within a second, the keyspace that holds the most has to give it back, and then the
+ * next.
  *
  * <p>Any thread. A store within its guarantee writes nothing that others read. Stores that grow at
  * the same moment may exceed the total, by one operation each.
@@ -32,7 +33,10 @@ final class QuotaAllocator {
     private static final int MAIN_PARTS = 16;
     private static final int KEYSPACES_PARTS = 8;
 
-    /** A few keyspaces have the guarantee of this many, so that it need not fall with each one. */
+    /**
+     * The keyspaces' part is divided at least by this, so that the guarantee does not fall with
+     * each of the first keyspaces.
+     */
     private static final int PLACES_MIN = 8;
 
     private static final int LEFT_PARTS = 8;
@@ -54,7 +58,7 @@ final class QuotaAllocator {
     private final MemoryQuota main;
     private final long totalBytes;
 
-    /** What is guaranteed to nobody. */
+    /** The size of the common part. */
     private final long commonBytes;
 
     private final Executor inASecond;
@@ -99,7 +103,7 @@ final class QuotaAllocator {
         account.refresh();
     }
 
-    /** What the keyspace still holds no longer counts. */
+    /** Removes a keyspace. What it still holds no longer counts. */
     synchronized void remove(MemoryQuota keyspace) {
         Account account = keyspaces.remove(keyspace);
         if (account == null) {
@@ -135,8 +139,8 @@ final class QuotaAllocator {
     }
 
     /**
-     * Whether so many keyspaces could all have their guarantee. When it falls, the present ones
-     * keep what they hold, and the common part must have room for that.
+     * Whether so many keyspaces could all have their guarantee. When the guarantee falls, the
+     * present keyspaces keep what they hold, and the common part must have room for that.
      */
     synchronized boolean canGuarantee(int count) {
         long bytes = guaranteeOf(count);
@@ -153,7 +157,10 @@ final class QuotaAllocator {
         }
     }
 
-    /** Returns what has to be given back now. */
+    /**
+     * Begins, extends or ends the ration, and returns the memory that has to be given back now. It
+     * runs each second while memory is short.
+     */
     private synchronized Reclaimable review() {
         isReviewPlanned.set(false);
         List<Account> all = new ArrayList<>(keyspaces.values());
@@ -180,12 +187,18 @@ final class QuotaAllocator {
         return isUnfair ? largest : Reclaimable.NONE;
     }
 
-    /** Logins at other members bring tokens that this one cannot refuse. */
+    /**
+     * Whether the stores hold far more than the total. That can happen because logins at other
+     * members bring tokens that this member cannot refuse.
+     */
     private boolean isOverrun() {
         return taken.get() > 2 * totalBytes;
     }
 
-    /** A keyspace that mostly holds leases would lose its clients for nothing. */
+    /**
+     * Chooses the keyspace above the equal share that can give the most back. It skips one that
+     * mostly holds leases, which would lose its clients for nothing.
+     */
     private Reclaimable largestReclaimable(long equalBytes) {
         return keyspaces.values().stream()
                 .filter(each -> each.own.get() - STEP_BYTES > equalBytes)
@@ -241,7 +254,10 @@ final class QuotaAllocator {
             planReview();
         }
 
-        /** Looks again after each change, because another thread may just have seen a later use. */
+        /**
+         * Updates this store's part of the sum. It reads the use again after each update, because
+         * another thread may just have seen a later use.
+         */
         @Override
         public void refresh() {
             for (long excess = excess(); excess != own.get(); excess = excess()) {

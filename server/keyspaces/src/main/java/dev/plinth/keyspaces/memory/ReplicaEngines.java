@@ -7,7 +7,8 @@ import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
 
 /**
- * Sizes the engines of replicas: {@link KeyspaceEngines} in a server, and its own in a simulator.
+ * Gives the storage engines of replicas their options, and their shares of memory and disk. A
+ * server uses {@link KeyspaceEngines}, and a simulator has its own implementation.
  */
 public interface ReplicaEngines {
     /** How to open a replica's files. */

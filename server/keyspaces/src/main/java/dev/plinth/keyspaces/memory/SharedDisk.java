@@ -13,9 +13,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Charges each replica for all of its files, and keeps those that no quota counts out of the {@link
- * DiskReserve}: its log, a leader's snapshot, and the puts that other members have accepted. Any
- * thread.
+ * Divides the disk between the replicas of a member. It counts all files of each replica. It also
+ * keeps the data that no quota limits from using up the {@link DiskReserve}: a replica's log, a
+ * leader's snapshot, and the puts that other members have accepted. Any thread.
  */
 final class SharedDisk {
     /** Room for a few of the largest entries. */
@@ -24,7 +24,10 @@ final class SharedDisk {
     /** What a replica may take of the reserve, so that small keyspaces can still catch up. */
     static final long SLACK_BYTES = 8 << 20;
 
-    /** A log takes at most this part of the spare room, which shrinks as other logs grow. */
+    /**
+     * A log takes at most the spare room divided by this. The spare room shrinks as other logs
+     * grow.
+     */
     private static final int SPARE_PARTS = 4;
 
     /** A snapshot that did not fit gets another try after this, since it may have shrunk. */

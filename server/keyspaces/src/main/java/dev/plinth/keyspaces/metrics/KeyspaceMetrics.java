@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 public final class KeyspaceMetrics {
     public static final int SHOWN_MAX = 100;
 
-    /** One scrape asks many times. */
+    /** How long readings are reused, because one scrape asks for them many times. */
     private static final long READINGS_NANOS = 100_000_000L;
 
     private static final Pattern NAMED = Pattern.compile("[{,]keyspace=\"[^\"]");
@@ -47,7 +47,7 @@ public final class KeyspaceMetrics {
     private long readNanos;
 
     /**
-     * @param connections counts them by a keyspace's cluster ID
+     * @param connections returns the number of open connections for a keyspace's cluster ID
      */
     public KeyspaceMetrics(
             LocalKeyspaces keyspaces,
@@ -170,7 +170,7 @@ public final class KeyspaceMetrics {
         }
     }
 
-    /** The next scrape must not use earlier readings. This does not block. */
+    /** Makes the next scrape take new readings. This does not block. */
     public void changed() {
         hasChanged = true;
     }

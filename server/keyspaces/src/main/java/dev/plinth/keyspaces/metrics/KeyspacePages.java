@@ -36,7 +36,7 @@ public final class KeyspacePages implements MetricsHttp.Screen {
     private final Endpoints endpoints;
 
     /**
-     * @param isTenant judges the common name of a certificate
+     * @param isTenant whether the common name of a certificate belongs to a keyspace's client
      */
     public KeyspacePages(
             LocalKeyspaces keyspaces,

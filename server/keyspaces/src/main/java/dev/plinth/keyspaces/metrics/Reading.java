@@ -10,13 +10,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An active keyspace on this member, at one moment.
+ * The figures of an active keyspace on this member at one moment, from which {@link
+ * KeyspaceMetrics} makes its series.
  *
  * @param reasons why its clients are refused here; empty if they are served
  * @param store null unless its replica serves clients
  */
 record Reading(String name, int connections, List<String> reasons, @Nullable Store store) {
-    /** Lower than in the alert, so that the series exists by the time that it matters. */
+    /**
+     * The share of the quota that counts as near. It is lower than in the alert, so that the series
+     * exists by the time that it matters.
+     */
     private static final double NEAR_QUOTA = 0.8;
 
     /**
@@ -77,7 +81,10 @@ record Reading(String name, int connections, List<String> reasons, @Nullable Sto
         return reasons.contains(KeyspaceObstacles.PORT_CLOSED);
     }
 
-    /** The more that an operator needs to see it, the lower. */
+    /**
+     * Returns 0 for a keyspace in trouble, 1 for one near its quota, and 2 otherwise. Low values
+     * get their own series first.
+     */
     int urgency() {
         if (store == null || !store.hasLeader() || !reasons.isEmpty()) {
             return 0;

@@ -14,7 +14,8 @@ import java.security.SecureRandom;
 import java.util.concurrent.Executor;
 
 /**
- * How a keyspace's replica is assembled. It shares its threads, heap and signing key with others.
+ * The {@link StorePolicy} of a keyspace's replica. It differs from the main store's because a
+ * replica shares its threads, heap and signing key with other stores.
  *
  * @param overcommit where it borrows for watch messages that exceed its budget
  */
@@ -26,7 +27,10 @@ public record KeyspacePolicy(long clusterId, OvercommitPool.Account overcommit)
         return false;
     }
 
-    /** A replica has no name, but only gets its vote after it has caught up. */
+    /**
+     * False, because a missing name does not show that a replica has not started. It gets its vote
+     * only after it has caught up.
+     */
     @Override
     public boolean publishesNames() {
         return false;
@@ -42,7 +46,7 @@ public record KeyspacePolicy(long clusterId, OvercommitPool.Account overcommit)
         return tokens.onlyFor(clusterId);
     }
 
-    /** The member has warned already, so its keyspaces need not. */
+    /** The member has warned about its flags already, so its keyspaces need not. */
     @Override
     public Log flagWarnings(Log log) {
         return log.scoped("keyspace-id", Long.toHexString(clusterId), _ -> true);

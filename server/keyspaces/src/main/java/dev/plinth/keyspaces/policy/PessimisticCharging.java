@@ -10,7 +10,11 @@ import dev.plinth.server.clients.policy.ResponseCharging;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 
-/** Assumes that a tenant enlarges its values between the estimate and the write. */
+/**
+ * Decides how much memory a keyspace's writes reserve for their responses, such as the previous
+ * values that they return. Unlike the main store, it assumes the worst case: that a tenant enlarges
+ * its values between the estimate and the write.
+ */
 final class PessimisticCharging implements ResponseCharging {
     /** A response may exceed its reservation by this much, which the charge for its call covers. */
     private static final int UNRESERVED_BYTES = 4 << 10;
@@ -25,15 +29,19 @@ final class PessimisticCharging implements ResponseCharging {
         this.bytesPerKeptValue = (long) KEPT_COPIES * pairBytes;
     }
 
-    /** A part of the budget for each keyspace would exceed the heap. */
+    /**
+     * Returns 0: every write is estimated. An allowance for each keyspace would add up to more than
+     * the heap.
+     */
     @Override
     public int unestimatedWritesMax() {
         return 0;
     }
 
     /**
-     * A member that is behind does not know all keys that a range delete will find. Their
-     * tombstones could take more than the heap that all keyspaces share.
+     * A range delete must first catch up, because a member that is behind does not know all keys
+     * that a range delete will find. Their tombstones could take more than the heap that all
+     * keyspaces share.
      */
     @Override
     public boolean mustCatchUp(MessageLite write) {
@@ -95,7 +103,10 @@ final class PessimisticCharging implements ResponseCharging {
                 + " fit; send fewer, or send the values";
     }
 
-    /** A tenant could have a few pairs more in thousands of calls at once. */
+    /**
+     * Whether a response may be larger than its reservation. The excess must be charged, because a
+     * tenant could get a few more pairs in each of thousands of calls at once.
+     */
     @Override
     public boolean mayReturn(Memory call, long bytes) {
         return call.tryOvercommit(bytes - UNRESERVED_BYTES);

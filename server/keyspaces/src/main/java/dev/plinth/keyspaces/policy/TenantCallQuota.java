@@ -7,11 +7,11 @@ import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Limits the open calls of a keyspace. The limit of streams holds for each connection, so a few
- * connections could fill the heap. Any thread.
+ * Limits the memory of a keyspace's open calls. HTTP/2's limit of streams applies to each
+ * connection, so without this quota a few connections could fill the heap. Any thread.
  */
 final class TenantCallQuota implements CallQuota {
-    /** Such a part of the quota is kept for renewals of leases. */
+    /** The quota divided by this is kept for renewals of leases. */
     private static final int VITAL_PARTS = 8;
 
     private final AtomicLong usedBytes = new AtomicLong();
@@ -28,7 +28,10 @@ final class TenantCallQuota implements CallQuota {
         return true;
     }
 
-    /** It comes on top of the quota, because streams of renewals may fill that for good. */
+    /**
+     * The reserved capacity comes on top of the quota, because streams of lease renewals may fill
+     * the quota permanently.
+     */
     @Override
     public ReservedCapacity reservedCapacity() {
         return spare;

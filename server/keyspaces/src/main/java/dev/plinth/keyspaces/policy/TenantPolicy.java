@@ -23,9 +23,13 @@ import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The limits for the clients of a keyspace. Any thread. */
+/**
+ * The limits for the clients of a keyspace, which keep one tenant from exhausting what all stores
+ * share. <em>Settings</em> are its users, roles, alarms and prefix quotas, which stay in the heap.
+ * Any thread.
+ */
 public final class TenantPolicy implements ClientPolicy {
-    /** See {@link #checkTxn}. */
+    /** A transaction may always have this many compares and operations over ranges of keys. */
     private static final int TXN_RANGES = 1024;
 
     /** So many JSON values may be in any document, as for nested transactions. */
@@ -34,13 +38,22 @@ public final class TenantPolicy implements ClientPolicy {
     /** A compare and two operations have about 40 values if they spell out every field. */
     private static final long VALUES_PER_OPERATION = 64;
 
-    /** Settings are never given back by themselves, so a few keyspaces must not get them all. */
+    /**
+     * One keyspace gets at most the memory for settings divided by this. That memory is never freed
+     * by itself, so a few keyspaces must not get all of it.
+     */
     private static final int SETTINGS_PARTS = 8;
 
-    /** More than it takes, because each write and each status goes through all alarms. */
+    /**
+     * The charge for an alarm. It is more than its size, because each write and each status goes
+     * through all alarms.
+     */
     private static final long ALARM_BYTES = 1 << 10;
 
-    /** With so few quotas of prefixes, a keyspace takes puts whatever else is full. */
+    /**
+     * While its prefix quotas take at most this much memory, a keyspace accepts puts even if its
+     * settings are full.
+     */
     private static final long QUOTA_BYTES_FREE = 64 << 10;
 
     private final AuthStore auth;
@@ -175,13 +188,19 @@ public final class TenantPolicy implements ClientPolicy {
         return Math.min(settings.limitBytes(), settings.totalBytes() / SETTINGS_PARTS);
     }
 
-    /** An alarm is about the size of a user. */
+    /**
+     * Whether one more setting would be refused. An alarm stands for any of them, since it is about
+     * the size of a user.
+     */
     @Override
     public boolean areSettingsFull() {
         return lacksSettings(ALARM_BYTES);
     }
 
-    /** Any put may define a quota of a prefix. Most are not decoded, so their keys are unknown. */
+    /**
+     * Refuses all puts while prefix quotas fill the settings. Any put may define a prefix quota,
+     * and most puts are not decoded, so their keys are unknown here.
+     */
     @Override
     public void checkPut() throws RefusedException {
         if (arePutsRefused()) {

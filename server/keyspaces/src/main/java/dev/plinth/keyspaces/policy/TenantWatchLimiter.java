@@ -12,15 +12,19 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits the long messages of a keyspace's watch stream, since many unread streams could fill the
- * shared heap. Such a message stays charged until the client has read it. Beyond the quarter for
- * backlog, it is only accepted while the budget has a reserve and its connection holds little. So a
- * frozen client leaves the reserve to others. Beyond the whole budget, it also needs a loan from
- * the process's {@link OvercommitPool}. A loan also replaces a reserve that many frozen connections
- * hold, so that the streams that read do not wait for ever.
+ * Limits the memory of the messages that wait on one watch stream of a keyspace, since many unread
+ * streams could fill the shared heap. Messages are tiny (up to 1 KiB), short (up to 16 KiB) or
+ * long.
  *
- * <p>Short messages also stay charged once the call's queue holds more than a trifle, but they only
- * wait when the whole budget is full. Thread-safe; tiny messages that are read cost nothing.
+ * <p>A long message stays charged to the keyspace's memory budget until the client has read it.
+ * Once such a backlog fills its quarter of the budget, a long message is only accepted while the
+ * budget has a reserve and its connection holds little. So a frozen client leaves the reserve to
+ * others. A message that exceeds the whole budget also needs a loan from the process's {@link
+ * OvercommitPool}. If many frozen connections hold the reserve, a loan replaces it, so that the
+ * streams that read do not wait for ever.
+ *
+ * <p>Short messages also stay charged once the call's queue is no longer ready for more, but they
+ * only wait when the whole budget is full. Thread-safe; tiny messages that are read cost nothing.
  */
 final class TenantWatchLimiter implements WatchLimiter {
     /** Up to this size, a stream that can send gets events whatever the others hold. */
@@ -74,7 +78,10 @@ final class TenantWatchLimiter implements WatchLimiter {
         return bytes > SHORT_BYTES_MAX;
     }
 
-    /** Long events pay for their heap, or what sending may add. */
+    /**
+     * Returns the charge for events. Long events are charged their size in the heap, or their size
+     * with previous pairs if that may be larger.
+     */
     @Override
     public long chargeOf(WatchEvents events, boolean previousPairs) {
         long bytes = events.encodedBytes();
@@ -147,7 +154,7 @@ final class TenantWatchLimiter implements WatchLimiter {
         }
     }
 
-    /** A stalled message keeps its loan. */
+    /** A message that is sent but not read keeps its loan. */
     @Override
     public void dequeued(long bytes, Grant grant) {
         if (isLong(bytes)) {

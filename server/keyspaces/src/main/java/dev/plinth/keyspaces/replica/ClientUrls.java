@@ -7,8 +7,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The URLs that a replica publishes. Clients that follow the member list switch to them, so none
- * may lead to the main store.
+ * Works out the client URLs that a replica publishes in its keyspace's member list. Clients that
+ * follow the member list switch to them, so none may lead to the main store.
  */
 final class ClientUrls {
     private ClientUrls() {}
@@ -28,6 +28,9 @@ final class ClientUrls {
                 .toList();
     }
 
+    /**
+     * Returns the URL that leads to the keyspace in place of a member's URL; null if there is none.
+     */
     private static @Nullable String of(Address address, ListenUrl url) {
         if (!url.isSecure() && !address.clientNames().isEmpty()) {
             return null;

@@ -13,7 +13,8 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * One replica's access to the disk. A member whose agent fails halts its process, so that nothing
- * more is written. A replica cannot, so it fences this instead, and its files stay as after a kill.
+ * more is written. A replica cannot halt the process, so it fences this disk instead: all further
+ * writes fail, and its files stay as after a kill.
  */
 final class FencedDisk extends ForwardingDisk implements AutoCloseable {
     private final Set<DiskFile> files = ConcurrentHashMap.newKeySet();
@@ -32,7 +33,10 @@ final class FencedDisk extends ForwardingDisk implements AutoCloseable {
         return isFenced;
     }
 
-    /** Also closes what a failed part has left open, since its locks would stop the next start. */
+    /**
+     * Fences the disk, and closes the files that a failed part has left open, since their locks
+     * would stop the next start.
+     */
     @Override
     public void close() throws IOException {
         fence();

@@ -21,9 +21,10 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the replica's name and client URLs published, and as the leader gives the group the main
- * store's cluster version. It compares what is with what should be, so a restart that changes
- * nothing writes nothing. It has no timer unless a step has failed; events must wake it.
+ * The agent that publishes a replica's name and client URLs in its group. While the replica leads,
+ * it also gives the group the main store's cluster version. It compares what is with what should
+ * be, so a restart that changes nothing writes nothing. It has no timer unless a step has failed;
+ * events must wake it.
  */
 final class GroupSettings implements Agent {
     private static final long PAUSE_NANOS_MIN = 50_000_000L;

@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A file loses its name as usual, but a descriptor here keeps its blocks. It shrinks only while
  * that is {@linkplain DiskFile#isLastReference the last reference}, so nobody can notice. Closing
- * the descriptor leaves the rest to the kernel. That is the answer to every doubt and to a lack of
- * space, and it also happens when the process ends, so a start finds nothing to clear up.
+ * the descriptor leaves the rest to the kernel. This class does that after any error and when space
+ * is short. It also happens when the process ends, so a start finds nothing to clear up.
  *
  * <p>Any thread. It has no turns while it is empty.
  */
@@ -36,26 +36,34 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
     static final long STEP_BYTES = 512 << 10;
     static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-    /** Each takes a descriptor. Further files are freed at once. */
+    /**
+     * How many files are held at a time. Each takes a descriptor. Further files are freed at once.
+     */
     static final int FILES_MAX = 128;
 
     /** How long to wait for the other users of a file. After that, the last of them frees it. */
     static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    // Twice the reserve below which keyspaces refuse puts.
+    // With less free space than a fifth of the disk, and at most 4 GiB, files are freed at once.
+    // That margin is twice the reserve below which keyspaces refuse puts.
     private static final int MARGIN_PARTS = 5;
     private static final long MARGIN_BYTES_MAX = 4L << 30;
 
-    /** There are no pauses while the files take more than this part of the room. */
+    /**
+     * There are no pauses while the files take more than the free space beyond the margin, divided
+     * by this.
+     */
     private static final int BACKLOG_PARTS = 4;
 
-    /** Takes a name from a file. */
+    /** Unlinks a file, or renames another file over it. */
     interface Removal {
         void run() throws IOException;
     }
 
     /**
-     * @param isCut whether it has had a step, so that its removal is durable
+     * A file without a name, whose blocks have yet to be freed.
+     *
+     * @param isCut whether it has been truncated, so that its removal is durable
      */
     private record Item(DiskFile file, long bytes, long sinceNanos, boolean isCut) {}
 
@@ -130,6 +138,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
         }
     }
 
+    /** Opens a file so that its blocks outlive its name; null if it is to be freed at once. */
     private @Nullable Item hold(Path path) {
         try {
             if (!disk.exists(path)) {
@@ -152,8 +161,9 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
     }
 
     /**
-     * A file system that cannot tell who uses a file allows no steps. NFS and FUSE would also
-     * rename an open file instead of removing it, and its folder could then not be removed.
+     * Whether the file system can tell who uses a file, without which the file cannot be freed in
+     * steps. NFS and FUSE would also rename an open file instead of removing it, and its folder
+     * could then not be removed.
      */
     private static boolean canShrinkLater(DiskFile file) {
         try {
@@ -215,7 +225,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
         return isUrgent ? 1 : 0;
     }
 
-    /** Returns false if the file is still in use. */
+    /** Frees the next piece of a file. Returns false if the file is still in use. */
     private boolean step(Item item) {
         DiskFile file = item.file();
         boolean isKept = false;
@@ -246,7 +256,10 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
         }
     }
 
-    /** Otherwise, a loss of power could bring back the name with a part of the file. */
+    /**
+     * Syncs the folder that had the file. Otherwise, a loss of power could bring back the name with
+     * a part of the file.
+     */
     private void makeRemovalDurable(Path name) throws IOException {
         Path folder = name.toAbsolutePath();
         do {

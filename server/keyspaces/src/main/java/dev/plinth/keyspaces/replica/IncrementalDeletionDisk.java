@@ -14,7 +14,8 @@ public final class IncrementalDeletionDisk extends ForwardingDisk {
     private final Supplier<@Nullable IncrementalDeleter> deleter;
 
     /**
-     * @param deleter gives null while no keyspaces run, which a pause could disturb
+     * @param deleter returns null while no keyspaces run. Files are then freed at once, since the
+     *     pause of the disk disturbs no keyspace
      */
     public IncrementalDeletionDisk(Disk disk, Supplier<@Nullable IncrementalDeleter> deleter) {
         super(disk);

@@ -48,11 +48,12 @@ record InitialFiles(
                     .withAllocationStepBytes(1 << 20)
                     .withPopulate(false);
 
-    /** For a replica that gets everything from its leader. */
+    /** Writes the files of a replica that gets all its data from its leader. */
     void joining(DataDir dir) throws IOException {
         RestoredMember.writeEmpty(disk, clock, dir.wal(), owner, view(List.of()), version, wal);
     }
 
+    /** Writes the files of the first replica of an empty keyspace. */
     void empty(DataDir dir, ClusterMember founder) throws IOException {
         ClusterView founders = view(List.of(founder));
         try (Database database = Database.open(disk, dir.database(), OPTIONS)) {
@@ -66,6 +67,9 @@ record InitialFiles(
     }
 
     /**
+     * Writes the files of the first replica of a keyspace, with the content of a snapshot. Throws a
+     * {@code StartException} if the snapshot is damaged or too large.
+     *
      * @param throttled the disk for the copies of the snapshot
      */
     void fromSnapshot(
@@ -85,11 +89,11 @@ record InitialFiles(
                     RestoredDatabase.setMembers(change, founders, 1);
                 });
             }
-            // The keyspace's own snapshots would show what the free pages still have of the source
-            // cluster.
+            // Compaction drops the free pages. They may still have data of the source cluster,
+            // which the keyspace's own snapshots would show.
             Compaction.copy(throttled, copy, dir.database(), OPTIONS, TRANSACTION_BYTES);
         } catch (DatabaseException | IllegalArgumentException e) {
-            // The operator does not know the copy.
+            // The temporary copy's path would mean nothing to the operator.
             String reason = String.valueOf(e.getMessage()).replace(copy + ": ", "");
             throw new StartException("the snapshot cannot be used: " + reason, e);
         }

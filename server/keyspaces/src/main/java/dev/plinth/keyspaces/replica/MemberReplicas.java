@@ -50,7 +50,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/** The replicas of one member. */
+/**
+ * Implements {@link Replicas} on a member's disk: it makes, opens and deletes the files of
+ * replicas, and keeps track of those that run.
+ */
 public final class MemberReplicas implements Replicas, AutoCloseable {
     private static final Options ONLY_META_PAGES =
             Options.etcd()
@@ -75,7 +78,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     private volatile @Nullable CompatVersion version;
 
     /**
-     * For a server. It starts no thread before a replica needs one.
+     * Creates the replicas' host for a server. It starts no thread before a replica needs one.
      *
      * @param member its services must exist
      */
@@ -107,7 +110,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     }
 
     /**
-     * If the member has made itself the only one, so will each replica that has files now.
+     * Creates the replicas' host. If the member was started with {@code --force-new-cluster}, this
+     * marks each existing replica to become its group's only member too.
      *
      * @param stopThreads runs when this is closed
      */
@@ -196,7 +200,10 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                 });
     }
 
-    /** An operator may have changed them in the cluster, and not in the flags. */
+    /**
+     * Returns the member's peer URLs as the cluster knows them. An operator may have changed them
+     * there, and not in the flags.
+     */
     private List<String> peerUrls(long replicaId) {
         return shared.members().get().list().stream()
                 .filter(member -> ReplicaIds.isOn(replicaId, member.id()))
@@ -261,7 +268,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                 Database.open(disk, dir.database(), ONLY_META_PAGES).close();
             } else if (SnapshotMarks.valid(disk, dir.wal()).stream()
                     .anyMatch(mark -> mark.index() > 0)) {
-                // Only a whole log can make the database, as for a replica that has not joined yet.
+                // A missing database can only be rebuilt from a log without a snapshot, such as
+                // that of a replica that has not joined yet.
                 throw new DamageException(dir.database() + " is missing or empty");
             }
         } catch (IOException | RuntimeException e) {
@@ -300,7 +308,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
             RunningReplica replica = start(keyspace, life, parts);
             slowCalls.add(replica.services().measurements().slowCalls());
             running.put(clusterId, replica);
-            // In case that has happened during the start.
+            // The main store's version may have changed during the start.
             replica.mainVersionChanged();
             hasStarted = true;
             return replica;
@@ -323,7 +331,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         Path separateLog = folders.separateLog(keyspace, id);
         DataDir dir = new DataDir(life.disk(), data, separateLog, life.log());
         requireLogAndSnap(life.disk(), dir);
-        // Most of a start waits for syncs. The log repeats those of its directory and its parent.
+        // Sync only these directories, because most of a start waits for syncs. Opening the log
+        // syncs its own directory and that directory's parent.
         LostPages.restoreNames(life.disk(), dir.snap());
         if (separateLog != null) {
             LostPages.restoreNames(life.disk(), dir.member());

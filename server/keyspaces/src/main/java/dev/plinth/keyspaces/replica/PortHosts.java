@@ -13,8 +13,9 @@ public final class PortHosts {
     private PortHosts() {}
 
     /**
-     * URLs that differ only in their ports would now need the same socket. The one with TLS wins,
-     * so that no keyspace is easier to reach than the operator meant.
+     * Returns one URL for each host. URLs that differ only in their ports would need the same
+     * socket on the keyspace's port. The URL with TLS wins, so that no keyspace is easier to reach
+     * than the operator meant.
      */
     public static List<ListenUrl> of(List<ListenUrl> urls) {
         List<ListenUrl> chosen = new ArrayList<>();
@@ -32,7 +33,10 @@ public final class PortHosts {
         return chosen;
     }
 
-    /** Whether a client without TLS can use that port on a host. A name may mean any address. */
+    /**
+     * Whether a client without TLS can use a keyspace's port on an advertised host. If the host is
+     * a name, it may stand for any of the addresses.
+     */
     static boolean mayServePlain(List<ListenUrl> listening, ListenUrl advertised) {
         InetAddress host = NetUtil.createInetAddressFromIpAddressString(advertised.host());
         List<ListenUrl> all = of(listening);

@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** What a keyspace's clients can do to its group: they can only move its leader. */
+/**
+ * The membership calls that a keyspace offers its clients. It refuses all changes of the members,
+ * which follow those of the cluster, and only allows moving the leader.
+ */
 record ReadOnlyMembers(ClusterCalls real) implements ClusterCalls {
     private static <T> CompletionStage<T> refused() {
         return CompletableFuture.failedStage(

@@ -11,11 +11,14 @@ import io.grpc.MethodDescriptor;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** A keyspace that runs on this member. Any thread. */
+/** A keyspace's running replica on this member. Any thread. */
 public interface Replica extends AutoCloseable {
     /** Why a replica has stopped working by itself. It must then be closed. */
     record End(Kind kind, String reason) {
-        /** Damaged files need a new replica. After another failure, the same may start again. */
+        /**
+         * Damaged files need a new replica. After another failure, the same replica may start
+         * again.
+         */
         public enum Kind {
             DAMAGED,
             FAILED,
@@ -42,13 +45,19 @@ public interface Replica extends AutoCloseable {
 
     DiskWatchdog watchdog();
 
-    /** Whether its group knows it, so that it can serve clients. */
+    /**
+     * Whether it has caught up and published its name and URLs in its group, so that it can serve
+     * clients.
+     */
     boolean isAnnounced();
 
     /** Whether it knows no leader, although it is in contact with a majority of the voters. */
     boolean isElecting();
 
-    /** While a client waits for it, the other members are asked to start their replicas first. */
+    /**
+     * Says whether a client waits for it. While one does, the other members are asked to start
+     * their replicas first.
+     */
     default void setAwaited(boolean isAwaited) {}
 
     default boolean refusesAsLearner() {
@@ -60,6 +69,7 @@ public interface Replica extends AutoCloseable {
         return false;
     }
 
+    /** Why it has stopped working; null while it works. */
     @Nullable End end();
 
     /** Follows new settings, such as the quota and the port in its client URLs. */

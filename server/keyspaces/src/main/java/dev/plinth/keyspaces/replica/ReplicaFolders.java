@@ -25,7 +25,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The folders of a member's replicas. IDs are hexadecimal.
+ * Creates, finds, sets aside and deletes the folders of a member's replicas. IDs are hexadecimal.
  *
  * <pre>
  *  DATA-DIR/keyspaces/
@@ -97,7 +97,8 @@ final class ReplicaFolders {
     /** Where the log is; null if it is in the data directory. */
     @Nullable Path separateLog(Keyspace keyspace, long replicaId) throws IOException {
         Path data = directory(keyspace);
-        // Not by the flag: an operator may have moved the member's log since this one was made.
+        // The files decide and not --wal-dir, because an operator may have moved the member's log
+        // since this one was made.
         return disk.exists(member(data).resolve("wal")) ? null : logOf(name(data), replicaId);
     }
 
@@ -153,7 +154,10 @@ final class ReplicaFolders {
                 : OptionalLong.empty();
     }
 
-    /** Includes the keyspaces that only have files which were set aside. */
+    /**
+     * Returns the cluster IDs of the keyspaces with files, including those that only have files
+     * which were set aside.
+     */
     Set<Long> stored() throws IOException {
         settle();
         return folders(root).stream()
@@ -176,7 +180,8 @@ final class ReplicaFolders {
             createFolder(root);
             createFolder(making);
             createFolder(member(making));
-            // First, so that whoever finds this after a crash also finds the log.
+            // The ID file comes first, because the cleanup after a crash needs it to find a
+            // separate log.
             createFile(member(making).resolve(ID_PREFIX + MemberIds.text(replicaId)));
             Path separate = hasSeparateLogs ? logOf(base, replicaId) : null;
             if (separate != null) {
@@ -252,7 +257,10 @@ final class ReplicaFolders {
         disk.syncDirectory(member);
     }
 
-    /** Makes sure that nobody relies on a rename that a loss of power could still undo. */
+    /**
+     * Makes sure that nobody relies on a rename that a loss of power could still undo. The first
+     * call also deletes the temporary folders of an earlier run.
+     */
     private synchronized void settle() throws IOException {
         if (!isDurable && disk.exists(root)) {
             disk.syncDirectory(root);
@@ -330,7 +338,7 @@ final class ReplicaFolders {
                 throw e;
             }
         }
-        // Whoever has made it may not have come this far.
+        // Sync even if the folder existed, because its creator may not have synced it.
         syncParent(folder);
     }
 

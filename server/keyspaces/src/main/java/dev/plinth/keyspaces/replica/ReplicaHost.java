@@ -14,7 +14,7 @@ import dev.plinth.server.replication.peer.http.PeerHttp;
 import io.grpc.MethodDescriptor;
 import java.util.Map;
 
-/** A replica as its extensions see it. */
+/** Presents a replica to its extensions, such as the backup, as if it were a whole member. */
 record ReplicaHost(
         OpenedMember opened,
         ConnectedMember member,

@@ -12,7 +12,11 @@ import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** How far a replica has come, and why it has ended. It exists before its parts. Any thread. */
+/**
+ * Records whether a replica is announced, closing or ended, and tells the controller of each
+ * change. It also has the replica's log and its {@link FencedDisk}, because it is created before
+ * the other parts. Any thread.
+ */
 final class ReplicaLifecycle {
     private final FencedDisk disk;
     private final Runnable onChange;
@@ -40,8 +44,9 @@ final class ReplicaLifecycle {
     }
 
     /**
-     * Hundreds start and stop at once, and a tenant can cause a line with each call. After a
-     * failure, each part that cannot write complains.
+     * Whether a line is only worth logging at debug level. Hundreds of replicas start and stop at
+     * once, and a tenant can cause a line with each call. After a failure, each part that cannot
+     * write complains.
      */
     private boolean isRoutine(LogLevel level) {
         return (isClosing && hasFailed)
@@ -84,14 +89,17 @@ final class ReplicaLifecycle {
         return end.get();
     }
 
-    /** Only the first end counts. */
+    /** Records why the replica has ended. Only the first call counts. */
     void end(End.Kind kind, String reason) {
         if (end.compareAndSet(null, new End(kind, reason))) {
             changed();
         }
     }
 
-    /** Durability or order may be broken, so nothing more is written. */
+    /**
+     * Ends the replica after one of its agents has thrown. Durability or order may be broken, so
+     * nothing more is written.
+     */
     void agentFailed(String agent, Throwable cause) {
         if (!disk.isFenced()) {
             disk.fence();

@@ -15,18 +15,20 @@ public interface ReplicaNetwork {
     interface Attachment {
         PeerTransport transport();
 
-        /** Its requests reach the same keyspace's replica at the member that they are sent to. */
+        /**
+         * Returns a dialer whose requests reach the same keyspace's replica on the other member.
+         */
         PeerDialer dialer();
 
         /** Serves such requests. Raft's messages and snapshots need no endpoint. */
         void serve(PeerRoute route, PeerRouter.Endpoint endpoint);
 
-        /** See {@link Replica#setAwaited}. */
+        /** While this is set, the other members are asked to start their replicas first. */
         default void setAwaited(boolean isAwaited) {}
     }
 
     /**
-     * Call this before the loops start.
+     * Connects a replica. Call this before its loops start.
      *
      * @param parts detaches the replica when it stops
      */

@@ -44,7 +44,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
-/** Gives a {@link MemberAssembly} the shared threads and links, and adds what only replicas do. */
+/**
+ * Implements {@link Replica}. It builds the replica like a member, with a {@link MemberAssembly},
+ * but on the shared threads and links. It adds what only replicas do, such as stopping for damage
+ * or a full disk.
+ */
 final class RunningReplica implements Replica {
     static final String NO_ROOM =
             "the disk is almost full, and other members still accept puts for this keyspace; free some space on it, or enlarge it";
@@ -120,7 +124,8 @@ final class RunningReplica implements Replica {
         }
         MemberThreads threads = shared.threads().open(parts, life::agentFailed, context.log());
         BackendSlot backend = engine.backend();
-        // Stops before the tasks, because an interrupt does not end this one.
+        // A defragmentation must stop before the tasks are cancelled, because an interrupt does not
+        // end it.
         parts.onClose("defragmentation", () -> backend.get().stopDefragmentation());
         MemberAssembly wired =
                 new MemberAssembly(
@@ -214,7 +219,10 @@ final class RunningReplica implements Replica {
         }
     }
 
-    /** Only the leader promotes a replica, so nobody may ask it to. */
+    /**
+     * Serves the other replicas' requests for leases and hashes. There is no route for promotions,
+     * because only the leader decides on them.
+     */
     private void servePeers() {
         LeaseEndpoint leases = new LeaseEndpoint(opened.consensus().member(), member.localLeases());
         network.serve(PeerRoute.LEASES, leases);
@@ -237,8 +245,9 @@ final class RunningReplica implements Replica {
     }
 
     /**
-     * An end for which the group pays with its quorum would be for good, since a repair needs that
-     * quorum. So until the others have one, the replica serves what it can, like a member.
+     * Ends a damaged replica, unless that would cost the group its quorum. The group would never
+     * recover, since a repair needs that quorum. So until the other replicas have a quorum, this
+     * one serves what it can, like a damaged member.
      */
     private void checkDamage() {
         String stall = opened.consensus().member().damage();
@@ -253,7 +262,8 @@ final class RunningReplica implements Replica {
     }
 
     /**
-     * A replica applies every entry, so only its end keeps it from filling the main store's disk.
+     * Ends the replica if it keeps growing on a disk that is almost full. A replica must apply
+     * every entry, so nothing else keeps it from filling the main store's disk.
      */
     private void checkRoom() {
         if (services().memory().quotas().disk().mustStop(isDispensable())) {
@@ -281,7 +291,10 @@ final class RunningReplica implements Replica {
         life.announced();
     }
 
-    /** A group that is still being created may be given up, and the one before it still serves. */
+    /**
+     * Announces the replica to its extensions, but only once the keyspace is active. A creation may
+     * still be given up, and during a restore the old group still serves.
+     */
     private void tellExtensions() {
         if (isKnownToGroup && isActive && !areExtensionsTold.getAndSet(true)) {
             extensions.forEach(MemberExtension::announced);

@@ -11,13 +11,16 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Watches the logs of all stores of a member. They share a disk, and an idle store has no write of
- * its own that would show that the disk hangs. A sync no longer counts once a clearly later one has
- * ended: the trouble is then that of one store, and must not take the member from the others. Any
- * thread.
+ * Detects that the disk hangs, by watching the syncs of the logs of all stores of a member. The
+ * stores share a disk, and an idle store has no write of its own that would show that the disk
+ * hangs. A slow sync no longer counts once a sync that began clearly later has ended: the trouble
+ * is then that of one store, and must not make the member unhealthy for the others. Any thread.
  */
 final class SharedWatchdog implements DiskWatchdog {
-    /** A report asks once for each keyspace, so each question must not look at all logs. */
+    /**
+     * How long a result is reused. A report asks once for each keyspace, so each question must not
+     * look at all logs.
+     */
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final Clock clock;

@@ -23,9 +23,10 @@ import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 
 /**
- * Reads a tenant's snapshot before a replica depends on it. Its checksum only shows that it has not
- * changed on the way. And a replica loads all users, leases and keys, so too many of them would end
- * every member, again at each start. For one use.
+ * Checks a tenant's snapshot before a replica is made from it: its pages must be sound, and its
+ * content must fit into memory. The checksum only shows that the file has not changed on the way. A
+ * replica loads all users, leases and keys, so too many of them would crash every member, again at
+ * each start. An instance checks one snapshot.
  */
 final class SnapshotCheck {
     /** What the index takes for a key beside its bytes, and for each revision. */
@@ -33,7 +34,10 @@ final class SnapshotCheck {
 
     private static final int INDEX_REVISION_BYTES = 2;
 
-    /** A megabyte, which is enough to estimate a hundred million keys. */
+    /**
+     * The size of the bitmap that estimates the number of distinct keys. A megabyte is enough to
+     * estimate a hundred million keys.
+     */
     private static final int SEEN_BITS = 1 << 23;
 
     private final long settingsBytesMax;
@@ -62,6 +66,8 @@ final class SnapshotCheck {
     }
 
     /**
+     * Reads the whole snapshot.
+     *
      * @throws IllegalArgumentException with the reason against the snapshot
      */
     void run(ReadTransaction read) {
@@ -142,7 +148,10 @@ final class SnapshotCheck {
         }
     }
 
-    /** A key that finds its bit free also stands for the new keys that found theirs taken. */
+    /**
+     * Adds a revision to the estimated size of the key index. A key whose bit is free is new. It
+     * also stands for the new keys whose bits other keys had taken, so its size is scaled up.
+     */
     private void countForIndex(byte[] key) {
         indexBytes += INDEX_REVISION_BYTES;
         hash.reset();

@@ -28,11 +28,14 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicas in the directory of a member that does not run, for the tools that restore and
- * recover. The methods may run at the same time for different keyspaces.
+ * Lists, creates and deletes the replicas in the directory of a member that does not run, for the
+ * tools that restore and recover. The methods may run at the same time for different keyspaces.
  */
 public final class StoppedReplicas {
-    /** For a replica's database. It grows in small steps, because a member may have a thousand. */
+    /**
+     * The options for a replica's database. It grows in small steps, because a member may have a
+     * thousand.
+     */
     public static final Options DATABASE =
             Backend.databaseOptions()
                     .withInitialMapBytes(1 << 20)

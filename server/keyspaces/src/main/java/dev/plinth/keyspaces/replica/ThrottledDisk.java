@@ -14,8 +14,8 @@ import java.util.function.LongConsumer;
 
 /**
  * A disk for writing whole snapshots beside other keyspaces. A sync of their logs has to wait for
- * all that the device has got before. So each file is synced after every piece, and its writer then
- * pauses for as long as that piece has taken. One thread at a time may write to a file.
+ * all data that was sent to the device before. So each file is synced after every piece, and its
+ * writer then pauses for as long as that piece has taken. One thread at a time may write to a file.
  */
 public final class ThrottledDisk extends ForwardingDisk {
     static final int PIECE_BYTES = 512 << 10;

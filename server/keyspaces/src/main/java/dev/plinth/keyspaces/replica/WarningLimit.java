@@ -16,7 +16,10 @@ final class WarningLimit {
     private static final int KEYSPACES_MAX = 5;
     private static final int LINES_MAX = 5;
 
-    /** Some messages contain numbers. Those beyond this many are not limited. */
+    /**
+     * How many different messages are counted in a period. Some contain numbers, so there can be
+     * many. Further messages are not limited.
+     */
     private static final int MESSAGES_MAX = 1000;
 
     /** How often each keyspace has had one message in this period. */

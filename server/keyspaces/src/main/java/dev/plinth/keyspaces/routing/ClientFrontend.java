@@ -32,8 +32,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Leads the clients of a member to its keyspaces. It has no thread, and a timer only while a port
- * cannot be opened. Any thread.
+ * Routes a member's client connections to the main store or a keyspace, opens the keyspaces' own
+ * ports, and registers their metrics. After each change of the catalog or of a replica, a
+ * <em>review</em> brings the ports and the open connections up to date. It has no thread, and a
+ * timer only while a port cannot be opened. Any thread.
  */
 public final class ClientFrontend implements AutoCloseable {
     private static final long RETRY_SECONDS = 1;
@@ -135,7 +137,10 @@ public final class ClientFrontend implements AutoCloseable {
                 .toList();
     }
 
-    /** How the main store's open connections have come in. This needs no front end. */
+    /**
+     * Returns the names with which the main store's open connections have connected. This also
+     * works before there are keyspaces.
+     */
     public static Set<ClientInfo> mainClients(ClientPorts clients) {
         return clients.mainConnections().stream()
                 .map(channel -> RoutedSockets.clientInfo(channel, 0))
@@ -158,7 +163,7 @@ public final class ClientFrontend implements AutoCloseable {
         return ports.trouble(port);
     }
 
-    /** Whether a keyspace gets no further connection on this member. */
+    /** Whether a keyspace has reached its limit of connections on this member. */
     public boolean isFull(long clusterId) {
         return router.isFull(clusterId);
     }
@@ -167,7 +172,7 @@ public final class ClientFrontend implements AutoCloseable {
         return new KeyspaceObstacles(keyspaces, this::portTrouble, this::isFull);
     }
 
-    /** How the keyspaces' open connections have come in. */
+    /** Returns the ports and names with which the keyspaces' open connections have connected. */
     public List<ClientInfo> tenants() {
         return router.tenants();
     }
@@ -212,7 +217,8 @@ public final class ClientFrontend implements AutoCloseable {
                 router.review(changed::contains);
                 routedSockets.forgetClosedReplicas(keyspaces);
                 if (!keyspaces.catalog().keyspaces().isEmpty()) {
-                    // This must come before their ports open, which get fewer places on that loop.
+                    // Limit the clients on the event loop of the peers. This must come before the
+                    // keyspaces' ports open, because those get a lower limit on that loop.
                     clients.sparePeerLoop();
                 }
                 if (!isClosed && clients.main() == null && servesByName()) {
@@ -262,7 +268,10 @@ public final class ClientFrontend implements AutoCloseable {
         }
     }
 
-    /** Closes the keyspaces' own ports. The rules stay, so that nobody falls through meanwhile. */
+    /**
+     * Closes the keyspaces' own ports. The rules stay, so that no client of a keyspace reaches the
+     * main store while the member stops.
+     */
     @Override
     public void close() {
         synchronized (ports) {

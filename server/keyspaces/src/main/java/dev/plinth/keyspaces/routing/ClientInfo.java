@@ -16,7 +16,10 @@ public record ClientInfo(int port, String serverName, String clientName, boolean
         serverName = normal(serverName);
     }
 
-    /** Some clients send an IP address as the server name, which the others leave out. */
+    /**
+     * Returns a server name in lower case and without a final dot. An IP address becomes empty,
+     * because only some clients send it as the server name.
+     */
     static String normal(String serverName) {
         String name = serverName.toLowerCase(Locale.ROOT);
         if (NetUtil.isValidIpV4Address(name) || NetUtil.isValidIpV6Address(name)) {

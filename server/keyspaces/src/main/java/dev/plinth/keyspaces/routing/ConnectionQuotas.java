@@ -5,9 +5,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Divides a member's connections. Each owner may hold as many as are still free. So one alone gets
- * about half of them. An owner without room takes a connection from the keyspace that has the most,
- * so all can reach equal shares. Not thread-safe.
+ * Divides a member's client connections between their <em>owners</em>: the main store, each
+ * keyspace, and the connections without a store. Each owner may hold as many as are still free. So
+ * one alone gets about half of them. An owner without room takes a connection from the keyspace
+ * that has the most, so all can reach equal shares. Not thread-safe.
  */
 final class ConnectionQuotas {
     /** The owner of the main store's connections. A keyspace's is its cluster ID. */
@@ -19,10 +20,16 @@ final class ConnectionQuotas {
     /** The file descriptors kept for a keyspace: its database, log, port and a transfer. */
     static final int FILES_PER_KEYSPACE = 12;
 
-    /** Remains even if the keyspaces may need all descriptors, so that an operator gets in. */
+    /**
+     * So many connections are allowed even if the keyspaces may need all descriptors, so that an
+     * operator gets in.
+     */
     private static final int CONNECTIONS_MIN = 64;
 
-    /** Keyspaces leave such a part of the descriptors to the main store and to handshakes. */
+    /**
+     * Keyspaces leave the number of connections divided by this to the main store and to
+     * handshakes.
+     */
     private static final int SPARED_PARTS = 16;
 
     private final Map<Object, Integer> counts = new HashMap<>();
@@ -61,7 +68,10 @@ final class ConnectionQuotas {
         return !owner.equals(MAIN) && !owner.equals(UNROUTED);
     }
 
-    /** The keyspace with the most connections, unless giving one away would leave it with fewer. */
+    /**
+     * Returns the keyspace with the most connections, if it has at least two more than {@code
+     * owner}; otherwise null.
+     */
     @Nullable Object richerThan(Object owner) {
         int least = count(owner) + 2;
         return counts.entrySet().stream()

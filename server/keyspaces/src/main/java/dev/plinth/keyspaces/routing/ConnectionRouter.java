@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Binds each connection to one store, and cuts it when that binding no longer holds. It has no
+ * Binds each connection to one store, and closes it when that binding no longer holds. It has no
  * sockets, threads or clock. Thread-safe; it calls a {@link RoutedConnection} outside its lock.
  */
 public final class ConnectionRouter {
@@ -34,6 +34,8 @@ public final class ConnectionRouter {
     private record Refused(Refusal why) implements Verdict {}
 
     /**
+     * What the router has decided for a connection.
+     *
      * @param clusterId the keyspace that the rules have chosen; 0 if there is none
      */
     private record Binding(ClientInfo clientInfo, Verdict verdict, long clusterId) {}
@@ -46,12 +48,12 @@ public final class ConnectionRouter {
     private final ConnectionQuotas shares;
     private final SequencedMap<RoutedConnection, Binding> bindings = new LinkedHashMap<>();
 
-    /** Those in their handshake, and the refused ones; the oldest first. */
+    /** The connections that are in their handshake or were refused; the oldest first. */
     private final SequencedSet<RoutedConnection> unrouted = new LinkedHashSet<>();
 
     private volatile @Nullable Known known;
 
-    /** Those by which the last review has decided. */
+    /** The rules that the last review has used. */
     private @Nullable RoutingRules reviewed;
 
     /**
@@ -89,15 +91,15 @@ public final class ConnectionRouter {
         return now.rules();
     }
 
-    /** Those of the latest {@link #review}, or later ones. This takes no lock. */
+    /** Returns the rules of the latest {@link #review}, or later ones. This takes no lock. */
     RoutingRules reviewedRules() {
         Known now = known;
         return now == null ? rules() : now.rules();
     }
 
     /**
-     * A connection begins its handshake. If too many do, the oldest gives way. Refusing the new one
-     * would let anybody keep all others out with silent connections.
+     * Adds a connection that begins its TLS handshake. If there are too many, the oldest is closed.
+     * Refusing the new one would let anybody keep all others out with silent connections.
      */
     public void accepted(RoutedConnection routed) {
         RoutedConnection oldest = null;
@@ -114,7 +116,7 @@ public final class ConnectionRouter {
         }
     }
 
-    /** Its handshake is done. */
+    /** Routes a connection whose handshake is done. */
     public void arrived(RoutedConnection routed, ClientInfo clientInfo) {
         Runnable action;
         synchronized (this) {
@@ -123,7 +125,10 @@ public final class ConnectionRouter {
         action.run();
     }
 
-    /** The main store served it before there were keyspaces. The next review decides on it. */
+    /**
+     * Adds a connection that the main store served before there were keyspaces. The next review
+     * decides on it.
+     */
     public synchronized void adopt(RoutedConnection routed, ClientInfo clientInfo) {
         left(routed);
         bindings.put(routed, new Binding(clientInfo, new ToMain(), 0));
@@ -131,8 +136,9 @@ public final class ConnectionRouter {
     }
 
     /**
-     * Ends its wait, unless its replica is about to start. After a restart, hundreds of refused
-     * clients would repeat their calls, and take the processor from the starts that they wait for.
+     * Ends a connection's wait for its keyspace, unless the replica is about to start. After a
+     * restart, hundreds of refused clients would repeat their calls, and take the processor from
+     * the starts that they wait for.
      */
     public void giveUp(RoutedConnection routed) {
         Runnable action;
@@ -148,7 +154,7 @@ public final class ConnectionRouter {
         action.run();
     }
 
-    /** It is closed. Calling this again does nothing. */
+    /** Forgets a closed connection. Calling this again does nothing. */
     public synchronized void left(RoutedConnection routed) {
         Binding binding = bindings.remove(routed);
         if (unrouted.remove(routed)) {
@@ -159,9 +165,10 @@ public final class ConnectionRouter {
     }
 
     /**
-     * Call this after each change of the catalog, the members or a replica. While the rules stay
-     * the same, it skips the connections of keyspaces whose replica has not changed, because a
-     * restart or a crash changes hundreds of replicas one after the other.
+     * Decides again on the open connections, and closes those whose store has changed. Call this
+     * after each change of the catalog, the members or a replica. While the rules stay the same, it
+     * skips the connections of keyspaces whose replica has not changed, because a restart or a
+     * crash changes hundreds of replicas one after the other.
      *
      * @param hasChanged whether a keyspace's replica may have changed since the last call
      */
@@ -183,7 +190,7 @@ public final class ConnectionRouter {
                 Binding binding = entry.getValue();
                 boolean waits = binding.verdict() instanceof Waiting;
                 Verdict now = decide(rules, binding.clientInfo(), waits);
-                // One that has waited may have taken this one's place.
+                // A waiting connection that this loop has bound may have displaced this one.
                 if (!bindings.containsKey(routed)) {
                     continue;
                 }
@@ -194,7 +201,8 @@ public final class ConnectionRouter {
                 } else if (waits) {
                     actions.add(bind(routed, binding.clientInfo(), now));
                 } else {
-                    // Also a refused one, whose client then connects again and is served.
+                    // This also closes a refused connection. Its client then connects again, and is
+                    // served.
                     left(routed);
                     actions.add(routed::cut);
                 }
@@ -212,7 +220,7 @@ public final class ConnectionRouter {
         routedConnections.forEach(RoutedConnection::cut);
     }
 
-    /** The newest first. */
+    /** Returns an owner's connections, the newest first. */
     private Stream<RoutedConnection> connectionsOf(Object owner) {
         return bindings.reversed().entrySet().stream()
                 .filter(entry -> owner(entry.getValue().verdict()).equals(owner))
@@ -281,7 +289,10 @@ public final class ConnectionRouter {
         return new Refused(hasOthers ? Refusal.NOT_RUNNING_HERE : Refusal.NOT_RUNNING);
     }
 
-    /** Returns what to tell the connection. */
+    /**
+     * Binds a connection if its store has room, or can displace a connection of another keyspace,
+     * and refuses it otherwise. Returns the action to run outside the lock.
+     */
     private Runnable bind(RoutedConnection routed, ClientInfo clientInfo, Verdict wanted) {
         left(routed);
         if (wanted instanceof Refused || shares.hasRoom(owner(wanted))) {

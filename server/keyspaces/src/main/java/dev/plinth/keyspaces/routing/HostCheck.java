@@ -22,7 +22,9 @@ final class HostCheck {
     private static final AsciiString AUTHORITY = AsciiString.cached(":authority");
     private static final AsciiString SENT_BY_BROWSERS = AsciiString.cached("sec-fetch-site");
 
-    /** A browser repeats the request on a new connection. */
+    /**
+     * The response with status 421, after which a browser repeats the request on a new connection.
+     */
     private static final HeaderBlock MISDIRECTED =
             HeaderBlock.headers(HttpResponseStatus.MISDIRECTED_REQUEST.code())
                     .add(HttpHeaderNames.CONTENT_TYPE, "application/grpc")

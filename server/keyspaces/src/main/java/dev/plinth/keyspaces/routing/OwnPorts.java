@@ -47,7 +47,7 @@ final class OwnPorts {
      * @return false if a port could not be opened, which the next call tries again
      */
     synchronized boolean follow(Set<Integer> ports) {
-        // Each change of each replica comes here.
+        // This is the usual case, because every change of a replica causes a call.
         if (ports.equals(followed)) {
             return true;
         }

@@ -6,7 +6,7 @@ import java.util.Locale;
 
 /** Why no store serves a connection. */
 public enum Refusal {
-    /** Nothing has its server name or its port. */
+    /** No store has the connection's server name or port. */
     UNKNOWN_NAME,
     /** Its certificate gives no access to the keyspace that it has chosen. */
     NOT_ENTITLED,
@@ -38,7 +38,10 @@ public enum Refusal {
         return this == UNCONFIRMED || this == NOT_RUNNING_HERE || this == TOO_MANY_CONNECTIONS;
     }
 
-    /** A stranger gets the same text for a name that exists as for one that does not. */
+    /**
+     * Returns the error for the client. A client without access gets the same text for a name that
+     * exists as for one that does not.
+     */
     Status status(ClientInfo clientInfo) {
         return switch (this) {
             case UNKNOWN_NAME, NOT_ENTITLED, NOT_LISTED_FOR_MAIN ->
@@ -71,7 +74,10 @@ public enum Refusal {
         return name.isEmpty() ? "no " + kind : kind + " \"" + SafeText.of(shortened(name)) + "\"";
     }
 
-    /** A client can send a name of 64 KiB. No valid one is longer than this. */
+    /**
+     * Cuts a name to 255 characters. A client can send a name of 64 KiB, but no valid one is
+     * longer.
+     */
     static String shortened(String name) {
         return name.substring(0, Math.min(name.length(), 255));
     }

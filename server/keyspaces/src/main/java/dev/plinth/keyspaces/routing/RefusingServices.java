@@ -38,11 +38,13 @@ final class RefusingServices implements DispatchedHttp {
     }
 
     /**
-     * A client that merely lacks a certificate for the main store may still probe the member.
-     * Otherwise the first client name would make an orchestrator restart all members.
+     * Returns the services for a refused connection. A client that merely lacks a certificate for
+     * the main store may still call the health checks. Otherwise the first client name would make
+     * an orchestrator restart all members.
      *
      * @param main null while the main store is not served. Calls then end with the connection
-     * @param report runs at least once, unless the client only probes
+     * @param report logs and counts the refusal. It runs at least once, unless the client only
+     *     probes
      */
     static Destination of(
             ClientInfo clientInfo, Refusal why, @Nullable StoreServices main, Runnable report) {

@@ -14,11 +14,11 @@ public interface RoutedConnection {
     void refuse(ClientInfo clientInfo, Refusal why);
 
     /**
-     * Its keyspace may be ready in a moment. It calls {@link ConnectionRouter#giveUp} after a
-     * while, and may be told to wait again.
+     * Makes the connection wait, because its keyspace may be ready in a moment. It calls {@link
+     * ConnectionRouter#giveUp} after a while, and may be told to wait again.
      */
     void await();
 
-    /** Closes it without a word. */
+    /** Closes the connection without sending an error. */
     void cut();
 }

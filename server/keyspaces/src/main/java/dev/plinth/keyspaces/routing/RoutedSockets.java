@@ -82,7 +82,9 @@ final class RoutedSockets {
     }
 
     /**
-     * @param port as in {@link ClientInfo}
+     * Reads the names with which a connection has come in.
+     *
+     * @param port a keyspace's own port; 0 for any client port of the member
      */
     static ClientInfo clientInfo(Channel channel, int port) {
         RemoteIdentity tls = RemoteIdentity.of(channel);
@@ -96,7 +98,9 @@ final class RoutedSockets {
     }
 
     /**
-     * @param port as in {@link ClientInfo}
+     * Returns the router for the connections of one listener.
+     *
+     * @param port a keyspace's own port; 0 for any client port of the member
      */
     Router router(int port) {
         return new Router() {
@@ -125,6 +129,9 @@ final class RoutedSockets {
         var _ = main();
     }
 
+    /**
+     * Reads a connection's names. On the member's own ports, it also adds the {@link HostCheck}.
+     */
     private ClientInfo watched(Channel channel, int port) {
         ClientInfo clientInfo = clientInfo(channel, port);
         if (port == 0) {
@@ -133,7 +140,10 @@ final class RoutedSockets {
         return clientInfo;
     }
 
-    /** The main store's services may come into being after the front end. */
+    /**
+     * Returns the main store's services, with the filter for their metrics; null if they have not
+     * started yet.
+     */
     private @Nullable StoreServices main() {
         StoreServices main = ports.main();
         if (main != null) {
@@ -181,7 +191,10 @@ final class RoutedSockets {
             this.channel = channel;
         }
 
-        /** Follows each entry into the router, which may come after the connection's end. */
+        /**
+         * Makes the router forget this connection when it closes. Call this after each call that
+         * adds it to the router, because it may have closed before that call.
+         */
         void leaveOnClose() {
             var _ = channel.closeFuture().addListener(_ -> router.left(this));
         }
@@ -194,7 +207,8 @@ final class RoutedSockets {
         public void serveMain() {
             StoreServices main = main();
             if (main == null) {
-                // The port accepts for the keyspaces. Without them, this client would wait, too.
+                // The port has opened early for the keyspaces, and the main store is not ready.
+                // Without keyspaces, this client would have to wait too.
                 awaitingMain.add(this);
                 var _ = channel.closeFuture().addListener(_ -> awaitingMain.remove(this));
                 if (ports.main() != null) {

@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  * Chooses the store for a connection, by one catalog. Immutable.
  *
  * <p>A keyspace's own port chooses it. On the member's ports the server name chooses, and otherwise
- * the certificate. Then the certificate must give access. A name that nothing has leads nowhere.
+ * the certificate. Then the certificate must give access. Once keyspaces have server names, an
+ * unknown server name is refused.
  */
 public final class RoutingRules {
     private static final Comparator<Keyspace> BY_STATE =
@@ -131,7 +132,10 @@ public final class RoutingRules {
                 : RoutingDecision.MAIN;
     }
 
-    /** Whether it has chosen by something that not all members may lead to the same store yet. */
+    /**
+     * Whether the port or name by which a connection chooses its store has a route fence, because
+     * not all members have confirmed its move.
+     */
     boolean isHeld(ClientInfo clientInfo) {
         if (clientInfo.port() != 0) {
             return isHeld(ClientRoute.Kind.PORT, Integer.toString(clientInfo.port()));
@@ -145,7 +149,10 @@ public final class RoutingRules {
         return fences.contains(new ClientRoute(kind, name).key());
     }
 
-    /** Whether it has a name that only a complete catalog can tell from those of keyspaces. */
+    /**
+     * Whether a connection has a name that could be a keyspace's, so that only a complete catalog
+     * can route it.
+     */
     boolean mayBeTenant(ClientInfo clientInfo) {
         return !(clientInfo.serverName().isEmpty() && clientInfo.clientName().isEmpty())
                 && !mainClientNames.contains(clientInfo.clientName());
@@ -155,7 +162,8 @@ public final class RoutingRules {
      * Whether a request's host would have led its connection elsewhere. Only the names of keyspaces
      * count, because a client may dial a member or a balancer, and give TLS a keyspace's name.
      *
-     * @param isBrowser a browser never does that
+     * @param isBrowser whether a browser has sent the request. A browser always gives TLS the host
+     *     that it dials, so all its hosts count
      */
     boolean isMisdirected(ClientInfo clientInfo, String host, boolean isBrowser) {
         ClientInfo meant =
@@ -188,8 +196,9 @@ public final class RoutingRules {
     }
 
     /**
-     * A keyspace without a port or server name goes first, since nothing else leads to it. It does
-     * so even when it is deleted, or its clients would move on to their other keyspace.
+     * Chooses among the keyspaces that list a client name. A keyspace without a port or server name
+     * goes first, since nothing else leads to it. It does so even when it is deleted, or its
+     * clients would move on to their other keyspace.
      */
     private static RoutingDecision oneOf(List<Keyspace> listing) {
         List<Keyspace> unaddressed =

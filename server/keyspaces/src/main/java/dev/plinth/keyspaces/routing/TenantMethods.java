@@ -19,8 +19,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The methods that concern only the keyspace in which they are called. All others are refused even
- * to its root, so a new service is closed to tenants until somebody lists it here.
+ * Lists the gRPC methods that a keyspace serves: those that concern only the keyspace in which they
+ * are called. All others are refused even to its root, so a new service is closed to tenants until
+ * somebody lists it here.
  */
 final class TenantMethods {
     private static final Set<String> SERVICES =
@@ -51,6 +52,7 @@ final class TenantMethods {
 
     private TenantMethods() {}
 
+    /** Returns the method itself if it is listed, and otherwise one that refuses every call. */
     static ServedMethod guard(ServedMethod method) {
         MethodDescriptor<?, ?> descriptor = method.descriptor();
         if (SERVICES.contains(String.valueOf(descriptor.getServiceName()))

@@ -41,7 +41,10 @@ final class TenantServices {
         return services;
     }
 
-    /** Unless this throws, {@link #disconnected} must follow. */
+    /**
+     * Counts a new connection, and returns the services. Unless this throws, {@link #disconnected}
+     * must follow.
+     */
     synchronized StoreServices connected() throws StartException {
         StoreServices built = get();
         if (connections == 0) {

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Threads that divide their time between keyspaces. Each keyspace has a {@link Share}, and the next
- * task comes from the share that has used the least time. An idle share saves nothing up, but it is
- * ahead of the busy ones when it returns.
+ * task comes from the share that has used the least time. An idle share gets no credit for its idle
+ * time, but it is ahead of the busy ones when it returns.
  *
  * <p>Nobody can interrupt a task. So one that runs for long no longer counts against the pool's
  * width, and another thread takes its place. Threads start when they are needed, and end when they
@@ -35,10 +35,11 @@ final class FairPool implements AutoCloseable {
     static final long ENDLESS_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
-     * When so many shares wait, slow tasks are probably waiting for a core. Further threads would
-     * only take time from the event loops and the main store. So for {@link #CROWD_NANOS}, only
-     * endless tasks count as stuck. This does not apply to a share that runs several tasks, because
-     * one keyspace could then fill the pool.
+     * When so many shares wait, the pool is crowded, and slow tasks are probably waiting for a
+     * core. Further threads would only take time from the event loops and the main store. So for
+     * {@link #CROWD_NANOS}, only tasks that have run for {@link #ENDLESS_NANOS} count as stuck.
+     * This does not apply to a share that runs several tasks, because one keyspace could then fill
+     * the pool.
      */
     static final int CROWD = 16;
 
@@ -48,8 +49,8 @@ final class FairPool implements AutoCloseable {
      * @param width how many tasks run at a time, besides those that are stuck
      * @param threadsMax how many run at most, with those
      * @param stuckNanos after how long a task counts as stuck
-     * @param servesEveryShare whether a share that runs no task gets a thread beyond those, while
-     *     the others seem endless
+     * @param servesEveryShare whether a share that runs no task gets a thread beyond {@code
+     *     threadsMax}, while the running tasks have lasted for {@link #ENDLESS_NANOS}
      */
     record Limits(int width, int threadsMax, long stuckNanos, boolean servesEveryShare) {}
 
@@ -71,7 +72,11 @@ final class FairPool implements AutoCloseable {
     /** The last one to finish comes first, so that the others can end. */
     private final ArrayDeque<Worker> idle = new ArrayDeque<>();
 
+    /**
+     * The highest used time of a share that has got a thread. A returning share starts from here.
+     */
     private long floorNanos;
+
     private long tickets;
     private long crowdedUntilNanos;
     private boolean isCheckPlanned;
@@ -94,7 +99,7 @@ final class FairPool implements AutoCloseable {
         private long usedNanos;
         private long lastTaskNanos;
 
-        /** Its place among equals; 0 while it is not ready. */
+        /** When it became ready, which orders shares with equal times; 0 while it is not ready. */
         private long ticket;
 
         private int running;
@@ -175,6 +180,7 @@ final class FairPool implements AutoCloseable {
             }
         }
 
+        /** Adds this share to the ready ones, if it has a task and may start it. */
         private void enter() {
             if (ticket == 0 && !tasks.isEmpty() && running < runningMax) {
                 usedNanos = Math.max(usedNanos, floorNanos);
@@ -272,6 +278,7 @@ final class FairPool implements AutoCloseable {
         }
     }
 
+    /** Gives the ready shares threads while there is room. Call this with the lock held. */
     private void dispatch() {
         while (!ready.isEmpty() && !isClosed) {
             boolean isFull = busy.size() >= limits.threadsMax();
@@ -306,6 +313,7 @@ final class FairPool implements AutoCloseable {
         return ready.stream().filter(share -> share.running == 0).findFirst().orElse(null);
     }
 
+    /** Whether fewer tasks than the pool's width are running without being stuck. */
     private boolean hasRoom(long nowNanos, boolean isFull, boolean isCrowded) {
         int moving = 0;
         for (int i = 0; i < busy.size(); i++) {

@@ -17,8 +17,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One keyspace's timer. The shared alarms only hand a task to the keyspace's share of a pool, so a
- * task that blocks delays no other keyspace.
+ * One keyspace's timer. The scheduler that all keyspaces share ({@code alarms}) only hands a task
+ * to the keyspace's share of a pool, so a task that blocks delays no other keyspace.
  */
 final class KeyspaceTimer extends AbstractExecutorService implements ScheduledExecutorService {
     private static final long DELAY_NANOS_MAX = Long.MAX_VALUE / 4;

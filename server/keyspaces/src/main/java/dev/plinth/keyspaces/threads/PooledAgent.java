@@ -15,7 +15,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs an agent as tasks of a pool. A sleeping agent has no task, and at most one alarm.
+ * Runs an agent as tasks of a pool. A sleeping agent has no task, and at most one alarm, which is a
+ * timer that wakes it.
  *
  * <p>Only the thread that changes the state to {@code QUEUED} adds a task, so there is never more
  * than one. Wake-ups cannot be lost: a task sets {@code RUNNING} before it looks for work, and
@@ -89,7 +90,7 @@ final class PooledAgent implements AgentRunner.Driver {
 
     @Override
     public void wake() {
-        // The producer may have published its work with no more than a release.
+        // The producer may have published its work with only a release store.
         VarHandle.fullFence();
         while (true) {
             State seen = state.get();
@@ -148,7 +149,10 @@ final class PooledAgent implements AgentRunner.Driver {
         return true;
     }
 
-    /** An earlier alarm stays: a needless turn costs less than a new alarm after every turn. */
+    /**
+     * Arranges a turn after this pause. An earlier alarm stays: a needless turn costs less than a
+     * new alarm after every turn.
+     */
     private synchronized void setAlarm(long pauseNanos) {
         long now = clock.monotonicNanos();
         long dueNanos = now + pauseNanos;

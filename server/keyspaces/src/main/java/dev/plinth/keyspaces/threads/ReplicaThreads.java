@@ -5,10 +5,13 @@ import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.observability.Log;
 
-/** Runs the work of replicas: {@link SharedThreads} in a server, and its own in a simulator. */
+/**
+ * Gives replicas the threads for their work. A server uses {@link SharedThreads}, and a simulator
+ * has its own implementation.
+ */
 public interface ReplicaThreads {
     /**
-     * Makes room for one more replica.
+     * Returns the executors and the agent runner for one more replica.
      *
      * @param parts cancels its tasks and timers, and waits for those that run
      * @param onFailure is told when one of its agents throws. None of them has another turn then

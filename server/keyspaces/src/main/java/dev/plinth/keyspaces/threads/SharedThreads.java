@@ -28,8 +28,9 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.UnaryOperator;
 
 /**
- * The pools of all replicas of a member. Each kind of work has its own, so raft never waits behind
- * a disk, and no turn waits for one that cannot get a thread. The main store has other threads.
+ * The thread pools that all replicas of a member share. Each kind of work has its own, so raft
+ * never waits behind a disk, and no turn waits for one that cannot get a thread. The main store has
+ * other threads.
  */
 public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     private static final long MILLI = 1_000_000;
@@ -41,12 +42,16 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     /** So many threads of a pool can be stuck before the other keyspaces notice. */
     private static final int SPARE_THREADS = 48;
 
-    /** Snapshots wait for their receivers, and these need threads of the same pool. */
+    /**
+     * The pool for transfers has more spare threads. Snapshots wait for their receivers, and these
+     * need threads of the same pool.
+     */
     private static final int SPARE_TRANSFERS = 240;
 
     /**
-     * The event loops also carry the links and the main store's peers, which must not wait behind
-     * the turns of hundreds of replicas. Further turns go to the pools.
+     * A replica runs a turn on an event loop only while fewer tasks than this wait there. The event
+     * loops also carry the links and the main store's peers, which must not wait behind the turns
+     * of hundreds of replicas. Further turns go to the pools.
      */
     private static final int SOCKET_TASKS_MAX = 16;
 
@@ -116,7 +121,10 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         return new FairPool.Limits(width, threadsMax, stuckMillis * MILLI, false);
     }
 
-    /** For tasks that a tenant can make as long as it likes. */
+    /**
+     * Returns limits under which every keyspace gets a thread, for tasks that a tenant can make as
+     * long as it likes.
+     */
     private static FairPool.Limits growing(int width, int spare, long stuckMillis) {
         return new FairPool.Limits(width, width + spare, stuckMillis * MILLI, true);
     }
@@ -129,7 +137,10 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         return pool(limits, threads(name, ThreadScheduling::patiently));
     }
 
-    /** One keyspace's flushes, compactions and snapshots must give way to the others' calls. */
+    /**
+     * Creates a pool with a low priority. One keyspace's flushes, compactions and snapshots must
+     * give way to the others' calls.
+     */
     private FairPool background(String name, FairPool.Limits limits) {
         return pool(limits, threads(name, ThreadScheduling::inBackground));
     }
@@ -226,7 +237,10 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
             return hasFailed;
         }
 
-        /** The replica closes its files after this. */
+        /**
+         * Cancels the replica's tasks and timers, and waits for those that run. The replica closes
+         * its files after this.
+         */
         void stop() throws InterruptedException, TimeoutException {
             timer.shutdown();
             background.shutdownNow();

@@ -32,7 +32,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
-/** One replica's transport, its snapshots, and the paths below its prefix. Any thread. */
+/**
+ * One replica's part of the {@link SharedNetwork}: its raft transport, its transfers of snapshots,
+ * and its HTTP paths on the peer port, below {@code /plinth/keyspaces/CLUSTER-ID}. Any thread.
+ */
 final class AttachedReplica
         implements ReplicaNetwork.Attachment, PeerRouter.Endpoint, LinkedReplica.Snapshots {
     /** What the network needs of a replica. */
@@ -48,8 +51,8 @@ final class AttachedReplica
      * What all replicas share.
      *
      * @param sending runs the transfers of snapshots to other members
-     * @param receiving writes those that arrive. If it shared a limit with the former, two members
-     *     could wait for each other
+     * @param receiving writes those that arrive. If it shared a limit with {@code sending}, two
+     *     members could wait for each other
      */
     record Shared(
             Links links,
@@ -90,8 +93,8 @@ final class AttachedReplica
         PeerDialer dialer =
                 shared.dialer()
                         .under(KeyspacePaths.PREFIX + MemberIds.text(parts.self().clusterId()));
-        // The rate never rises, because a keyspace's own commits do not show what the others
-        // suffer.
+        // The rate is fixed. It does not adapt to the keyspace's commits, because these do not show
+        // how much a transfer slows the other keyspaces.
         SnapshotTransfers transfers =
                 new SnapshotTransfers(
                         this::pin, shared.snapshotBytesPerSecond(), /* commits= */ null, threads);
@@ -106,7 +109,10 @@ final class AttachedReplica
                 parts.log());
     }
 
-    /** Hundreds of transfers may have waited for a member that is gone by now. */
+    /**
+     * Takes the snapshot to send, unless its receiver is disconnected. Hundreds of transfers may
+     * have waited for a member that is gone by now.
+     */
     private SnapshotSource.PinnedSnapshot pin(Message message) throws IOException {
         if (transport.connectedSinceNanos(message.to()).isEmpty()) {
             throw new IOException("the receiver is not connected");
@@ -177,7 +183,7 @@ final class AttachedReplica
                 : RequestBody.ignored(() -> exchange.refuse(412, refusal));
     }
 
-    /** May wait for a transfer to notice. */
+    /** Closes the transport, and waits until no transfer uses the replica's files. */
     void close() {
         transport.close();
         files.close();

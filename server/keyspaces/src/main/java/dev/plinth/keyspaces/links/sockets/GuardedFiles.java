@@ -13,7 +13,7 @@ import java.util.Set;
 
 /**
  * Keeps the transfers of snapshots away from a replica's files once it has stopped. Their threads
- * outlive it, and its directory may already belong to its successor. Any thread.
+ * outlive the replica, and its directory may already belong to its successor. Any thread.
  */
 final class GuardedFiles implements SnapshotSource, SnapshotSink {
     private final SnapshotSource source;

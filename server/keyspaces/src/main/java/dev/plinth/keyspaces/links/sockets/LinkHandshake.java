@@ -42,7 +42,10 @@ import java.util.function.Supplier;
 final class LinkHandshake implements LinkDialer {
     static final String PATH = KeyspacePaths.PREFIX + "link";
 
-    /** Changes with the frames. A caller may offer several versions. */
+    /**
+     * The protocol's name and version, which changes with the format of the frames. A caller may
+     * offer several versions.
+     */
     static final String PROTOCOL = "plinth-link/1";
 
     static final String SESSION = "X-Plinth-Session";
@@ -199,7 +202,7 @@ final class LinkHandshake implements LinkDialer {
             SocketWire wire = new SocketWire(context.channel(), connection);
             context.pipeline().replace(this, null, wire);
             connection.opened(wire);
-            // It passes on the frames that have come with the response.
+            // Removing the codec passes on the frames that have arrived together with the response.
             context.pipeline().remove(codec);
         }
 

@@ -51,7 +51,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
      */
     private static final int TICKING_GROUPS_PER_CORE = 50;
 
-    /** The links may hold this part of the heap in each direction. */
+    /** The links may hold the heap's size divided by this, in each direction. */
     private static final int HEAP_PARTS = 32;
 
     private static final long BYTES_MAX = 64L << 20;
@@ -156,7 +156,10 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
         paths.leadTo(this::route);
     }
 
-    /** See {@link Links#onRequest}. */
+    /**
+     * Sets the listener that gets the cluster ID of each replica that another member asks this one
+     * to start. It must not block.
+     */
     public void onRequest(LongConsumer listener) {
         links.onRequest(listener);
     }
@@ -171,7 +174,10 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
         };
     }
 
-    /** Receivers look up the URLs in the main store. */
+    /**
+     * Returns the identity that goes into requests. It has no URLs, because receivers look those up
+     * in the main store.
+     */
     private static PeerIdentity identity(Consensus consensus) {
         ConsensusMember member = consensus.member();
         return new PeerIdentity(
@@ -186,7 +192,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
         try {
             links.tick();
         } catch (RuntimeException | Error fault) {
-            // It would cancel all further ticks.
+            // An exception that escaped would cancel all further ticks.
             log.error("failed to keep up the links for keyspaces", fault);
         }
     }

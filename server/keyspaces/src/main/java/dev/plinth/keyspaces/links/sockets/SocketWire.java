@@ -12,7 +12,10 @@ import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.util.ReferenceCountUtil;
 
-/** Joins a socket that has left HTTP behind with its connection. Only for the event loop. */
+/**
+ * The {@link LinkWire} over a Netty channel, after the channel's upgrade from HTTP. It passes the
+ * channel's events to the {@link LinkConnection}. Only for the event loop.
+ */
 final class SocketWire extends ChannelInboundHandlerAdapter implements LinkWire {
     private final Channel channel;
     private final LinkConnection connection;
@@ -22,7 +25,8 @@ final class SocketWire extends ChannelInboundHandlerAdapter implements LinkWire 
         this.channel = channel;
         this.connection = connection;
         if (channel instanceof EpollSocketChannel) {
-            // Keyspaces take turns in the link's queues, but not in the kernel's.
+            // Keep the kernel's queue short, because keyspaces take fair turns only in the link's
+            // own queues.
             channel.config()
                     .setOption(EpollChannelOption.TCP_NOTSENT_LOWAT, SocketLoops.UNSENT_BYTES_MAX);
         }

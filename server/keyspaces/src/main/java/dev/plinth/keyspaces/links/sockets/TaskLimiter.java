@@ -30,7 +30,10 @@ final class TaskLimiter implements Executor {
         start(task);
     }
 
-    /** The thread goes on with the next task. A new one would inherit its low priority. */
+    /**
+     * Runs a task, and then the waiting tasks on the same thread. A new thread that this one
+     * started would inherit its low priority.
+     */
     private void start(Runnable first) {
         threads.execute(() -> {
             Runnable next = first;
