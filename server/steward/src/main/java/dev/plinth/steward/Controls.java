@@ -5,9 +5,12 @@ import dev.plinth.steward.rules.Step;
 import dev.plinth.steward.survey.LocalState;
 import java.util.concurrent.CompletionStage;
 
-/** All that a steward can see of its member, and do with it. Nothing blocks. */
+/**
+ * The interface through which a {@link Steward} reads its member's state, and carries out its
+ * steps. Nothing blocks.
+ */
 public interface Controls {
-    /** Any thread. */
+    /** Returns the member's current state. Any thread. */
     LocalState look();
 
     /** Completes with whether a linearizable read has passed. */
@@ -19,6 +22,6 @@ public interface Controls {
     /** The other groups on the members, such as keyspaces. */
     DependentGroups dependents();
 
-    /** Completes with the result, for the log. */
+    /** Carries out a step, and completes with a description of the result for the log. */
     CompletionStage<String> take(Step step);
 }

@@ -9,9 +9,10 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The maintenance tasks and the scrub of one replica. It is a {@link Steward} of the keyspace's own
- * group, so {@code Safety} judges that group. It asks for turns only while it is at work;
- * otherwise, {@link #doWork} must be called with the replica's timers.
+ * The agent that runs the autopilot's maintenance tasks and the scrub for one replica of a
+ * keyspace. It has a {@link Steward} of the keyspace's own group, so {@code Safety} judges that
+ * group. It asks for turns only while it is at work; otherwise, {@link #doWork} must be called with
+ * the replica's timers.
  */
 public final class KeyspaceSteward implements Agent {
     /** How soon the steward of a busy keyspace learns of damage, whatever the autopilot's pace. */

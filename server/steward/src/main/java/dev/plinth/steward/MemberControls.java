@@ -32,12 +32,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 
-/** The controls of a running member. */
+/** Implements the steward's {@link Controls} with the parts of a running member or replica. */
 final class MemberControls implements Controls {
     /** A routine defragmentation gives way to clients in the first quarter of this time. */
     private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(40);
 
-    /** Shorter, because the other stores of the member wait meanwhile. */
+    /**
+     * The same for a keyspace. It is shorter, because the other stores of the member wait
+     * meanwhile.
+     */
     private static final long KEYSPACE_PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(4);
 
     private final OpenedMember opened;
@@ -107,7 +110,7 @@ final class MemberControls implements Controls {
         if (host.transport().isCold(member.memberId())) {
             flags.add(Report.Flag.COLD);
         }
-        // In this order, so that the alarms are at least as new as the index.
+        // The commit index is read first, so that the alarms are at least as new as the index.
         long committed = member.committedIndex();
         if (member.appliedIndex() >= committed && !opened.alarms().isActive(AlarmType.CORRUPT)) {
             flags.add(Report.Flag.SUSPECTS_NOBODY);
@@ -124,6 +127,7 @@ final class MemberControls implements Controls {
                 null);
     }
 
+    /** Returns the revision of the latest compaction that is known to have finished deleting. */
     private synchronized long compactedRevision() {
         if (compaction.isDone()) {
             compactedRevision = compactingRevision;
@@ -201,7 +205,8 @@ final class MemberControls implements Controls {
         var transfer = host.cluster().transferLeadership(successor.id()).toCompletableFuture();
         CompletableFuture<String> result =
                 transfer.thenApply(_ -> successor.name() + " is the leader");
-        // The member only forgets a transfer that is complete.
+        // If the caller gives up, cancel the transfer too, because the member only forgets a
+        // transfer that has completed.
         var _ = result.whenComplete((_, _) -> transfer.cancel(false));
         return result;
     }

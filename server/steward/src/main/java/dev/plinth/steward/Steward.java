@@ -44,16 +44,20 @@ import org.jspecify.annotations.Nullable;
  * see each other, they wait for different times.
  *
  * <p>Between the two surveys, it writes an entry that changes nothing. In the second one, a member
- * only counts if it has stored that {@link WriteProbe}, because a hung disk shows in no report.
+ * only counts if it has stored that entry (the {@link WriteProbe}), because no report shows a hung
+ * disk.
  *
- * <p>In both surveys, the {@link DependentGroups} must agree as well.
+ * <p>In both surveys, the {@link DependentGroups}, which are the keyspaces, must agree as well.
  *
  * <p>There is one exception. A {@link Step.Change} only waits for other changes, and not for a
  * maintenance task that has begun. A defragmentation may take longer than a deleted pod lives, and
  * its member keeps voting.
  */
 public final class Steward implements Agent {
-    /** A process that was paused must not act on what it heard before. */
+    /**
+     * The age at which a survey is repeated, so that a process that was paused does not act on what
+     * it heard before.
+     */
     private static final long SURVEY_AGE_NANOS_MAX = 3 * Reports.TIMEOUT_NANOS;
 
     private static final long YIELD_NANOS = 250_000_000L;
@@ -80,13 +84,16 @@ public final class Steward implements Agent {
     private final Clock clock;
     private final long startNanos;
 
-    /** The one that was served last comes last. */
+    /**
+     * The reconcilers in the order in which they get a survey: the one that had the last comes
+     * last.
+     */
     private final List<Reconciler> reconcilers;
 
-    /** The same in their first order, for other threads. */
+    /** The reconcilers in their original order, for other threads. */
     private final List<Reconciler> allReconcilers;
 
-    /** What other threads have completed. */
+    /** Continuations of work that other threads have completed, for the next turn. */
     private final Queue<Runnable> results = new ConcurrentLinkedQueue<>();
 
     private volatile Runnable waker = () -> {};
@@ -98,7 +105,7 @@ public final class Steward implements Agent {
     private volatile boolean isStopping;
     private @Nullable Taken change;
 
-    /** Only of use while there is a claim; null for a member without others. */
+    /** The probe for the current {@link #claim}; null if the cluster has no other member. */
     private @Nullable WriteProbe probe;
 
     /**
@@ -129,12 +136,14 @@ public final class Steward implements Agent {
         this.startNanos = clock.monotonicNanos();
     }
 
-    /** Without reconcilers it only reports, and needs no turns. */
+    /**
+     * Whether any feature is on. Without reconcilers, the steward only reports, and needs no turns.
+     */
     boolean hasReconcilers() {
         return !reconcilers.isEmpty();
     }
 
-    /** Sets what asks for the next turn. */
+    /** Sets the action that asks for the steward's next turn. */
     public void wakeWith(Runnable newWaker) {
         waker = newWaker;
     }
@@ -145,9 +154,9 @@ public final class Steward implements Agent {
     }
 
     /**
-     * The voters to which {@link Safety} would let this member hand over. It is for a leader that
-     * cannot stay, so it needs neither a turn of this steward nor a quorum. The caller compares the
-     * logs. Any thread.
+     * Finds the voters to which {@link Safety} would let this member hand its leadership. This is
+     * for a leader that cannot stay, so it needs neither a turn of this steward nor a quorum. The
+     * caller compares the logs. Any thread.
      */
     public CompletionStage<Set<Long>> fitToLead() {
         LocalState here = controls.look();
@@ -180,9 +189,9 @@ public final class Steward implements Agent {
         return askAgain != null;
     }
 
-    /** What this steward tells the others. Any thread. */
+    /** Returns the flags that this steward adds to the member's report. Any thread. */
     public Set<Report.Flag> flags() {
-        // A step leaves its mark before its claim ends, so the claim must be read first.
+        // A step sets hasTask or isStopping before its claim ends, so the claim must be read first.
         Step claimed = claim;
         Set<Report.Flag> flags = EnumSet.noneOf(Report.Flag.class);
         if (claimed != null || hasTask) {
@@ -243,6 +252,10 @@ public final class Steward implements Agent {
         return done;
     }
 
+    /**
+     * Begins a survey: it lets the reconciler prepare, confirms the quorum if needed, and asks the
+     * others.
+     */
     private void survey(Reconciler reconciler) {
         isSurveying = true;
         LocalState here = controls.look();
@@ -259,6 +272,10 @@ public final class Steward implements Agent {
                 });
     }
 
+    /**
+     * Collects the reports, and then decides. In the second survey, it first asks again while
+     * members have yet to store the probe.
+     */
     private void ask(Reconciler reconciler, List<String> moreUrls, boolean hasQuorum) {
         LocalState here = controls.look();
         long askedAt = now();
@@ -341,6 +358,10 @@ public final class Steward implements Agent {
         };
     }
 
+    /**
+     * Takes a step that is safe if this was its second survey and is still current. Otherwise it
+     * claims the step, writes a probe, and surveys again.
+     */
     private void proceed(Reconciler reconciler, Step step, Survey survey, long askedAt) {
         if (claim == null
                 || claim.getClass() != step.getClass()
@@ -380,6 +401,10 @@ public final class Steward implements Agent {
                 .orElse(null);
     }
 
+    /**
+     * Returns this member's position by ID, so that stewards in each other's way wait for different
+     * times.
+     */
     private static long rank(LocalState here) {
         return here.members().stream().filter(each -> each.id() < here.selfId()).count();
     }

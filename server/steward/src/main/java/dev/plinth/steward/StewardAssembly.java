@@ -54,7 +54,10 @@ public final class StewardAssembly {
     private static final long TURN_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(100);
     private static final int TURNS_PER_INTERVAL = 5;
 
-    /** The autopilot asks again after one interval. */
+    /**
+     * For how many autopilot intervals the disk is kept free for the main store's maintenance after
+     * it has asked. The autopilot asks again after one interval.
+     */
     private static final int RESERVED_INTERVALS = 3;
 
     /** What the steward needs of a running member, beside its files and loops. */
@@ -71,7 +74,7 @@ public final class StewardAssembly {
     }
 
     /**
-     * What runs beside one member.
+     * The steward's parts for one member or replica.
      *
      * @param steward has no reconciler if no flag asks for one, and then needs no turns
      * @param scrub null without {@code --auto-repair}
@@ -101,7 +104,7 @@ public final class StewardAssembly {
 
     /**
      * @param pod null without {@code --stateful-set}
-     * @param random must not repeat itself in another process
+     * @param random makes new member IDs, so it must not give the same numbers in another process
      */
     public StewardAssembly(
             ServerConfig config, @Nullable Pod pod, Clock clock, RandomGenerator random, Log log) {
@@ -116,7 +119,8 @@ public final class StewardAssembly {
     }
 
     /**
-     * How the process gets its next member; null if it starts with the files that it has.
+     * Returns the {@link Joiner} that gets a new member ID from the cluster, for a pod without a
+     * member or for a repair; null if the process starts with the files that it has.
      *
      * @param damage why the files could not be opened; null if nobody has tried
      */
@@ -181,7 +185,7 @@ public final class StewardAssembly {
         }
     }
 
-    /** Creates what runs beside a member. */
+    /** Creates the steward's parts for the main store. */
     public Components components(OpenedMember member, Host host, Peers peers) throws IOException {
         MemberContext around = member.around();
         StewardConfig settings = config.steward();
@@ -240,7 +244,9 @@ public final class StewardAssembly {
                 shutdownGuard);
     }
 
-    /** Creates what runs beside the replica of a keyspace. Any thread, after {@link #opened}. */
+    /**
+     * Creates the steward's parts for the replica of a keyspace. Any thread, after {@link #opened}.
+     */
     public KeyspaceSteward staffOfKeyspace(OpenedMember replica, Host host, Peers peers)
             throws IOException {
         MemberContext around = replica.around();
@@ -308,7 +314,10 @@ public final class StewardAssembly {
         };
     }
 
-    /** The cluster has removed the member. Returns whether the process waits for another one. */
+    /**
+     * Notes that the cluster has removed the member. Returns whether the process stays, and waits
+     * for a new member ID.
+     */
     public boolean removed() {
         if (pod != null) {
             pod.removed();

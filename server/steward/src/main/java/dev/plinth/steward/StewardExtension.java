@@ -72,6 +72,10 @@ final class StewardExtension implements MemberExtension {
         }
     }
 
+    /**
+     * Runs a joiner until it has a plan for the start. Meanwhile, the peer port serves only the
+     * steward's routes, and the metrics port only the health probes.
+     */
     private StartPlan await(Joiner joiner, StartingMember member)
             throws StartException, IOException, InterruptedException {
         StewardRoutes routes = assembly.routes(joiner);
@@ -83,7 +87,8 @@ final class StewardExtension implements MemberExtension {
                             ? serve(routes, route, exchange)
                             : RequestBody.ignored(() -> exchange.refuse(503, refusal));
                 };
-        // Otherwise the kubelet would restart a pod that only waits, and hold it back for minutes.
+        // /livez succeeds while the process waits. Otherwise the kubelet would restart the pod, and
+        // hold it back for minutes.
         PeerRouter.Endpoint probes =
                 exchange -> {
                     boolean isLive = exchange.path().equals("/livez");

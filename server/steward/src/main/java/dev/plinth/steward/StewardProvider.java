@@ -11,7 +11,10 @@ import java.security.SecureRandom;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Gives each member a steward. Without any of its flags, that only reports to the others. */
+/**
+ * Gives each member a steward. Unless one of its flags is given, the steward only reports its
+ * member's state to the others.
+ */
 public final class StewardProvider implements ExtensionProvider {
     @Override
     public String module() {

@@ -58,7 +58,8 @@ public record StewardRoutes(
         JsonObject json = ReportJson.write(report, podUrl);
         return switch (report) {
             case Report _ when route == PeerRoute.STATE -> ok(json);
-            // On the pods' route, a wanted id says that the former member is gone for good.
+            // A damaged member reports only on this route. On the pods' route, its wanted id would
+            // say that the former member is gone for good.
             case Report.Damaged _ when route == PeerRoute.REPAIR ->
                     new Peers.Response(200, ReportJson.REJOIN);
             case Report _ when route == PeerRoute.POD && !(report instanceof Report.Damaged) ->

@@ -5,11 +5,14 @@ import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Survey;
 
 /**
- * The question who can store an entry now, between the two surveys before a step.
+ * A test of which members can store a log entry right now. The {@link Steward} writes an entry
+ * without effect between its two surveys before a step, and this record says which index the
+ * members must then have.
  *
- * @param index did not exist in the first survey, so whoever has it has stored something since
+ * @param index an index that did not exist in the first survey, so a member that has it has stored
+ *     something since
  * @param committedIndex what was committed in the first survey
- * @param until how long the members have to store the entry, in the steward's time
+ * @param until the deadline for storing the entry, in the steward's time
  */
 record WriteProbe(long index, long committedIndex, long until) {
     /** Plans the probe that follows a survey. */
@@ -18,10 +21,11 @@ record WriteProbe(long index, long committedIndex, long until) {
     }
 
     /**
-     * What a member must have stored to count for a step.
+     * Returns the index that a member must have stored to count for a step.
      *
      * <p>A member that a damaged page has stalled may be unable to get an entry into the log. If it
-     * still lacks what was committed before, it is in no quorum, and its own end costs nothing.
+     * still lacks what was committed before, it is in no quorum, and its own stop or restart costs
+     * the cluster nothing.
      */
     long required(Step step, LocalState here, long now) {
         boolean isOwnEnd = step instanceof Step.Restart || step instanceof Step.Stop;

@@ -12,13 +12,16 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lifts NOSPACE when all members that report have room again. The alarm of a member without a
- * report stays, because nobody knows how full it is, unless it is a learner that does not respond:
- * that one raises the alarm again if it returns without room. An alarm that names no member stays
- * too: only a person raises such a one.
+ * Disarms the NOSPACE alarm when all members that report have room again. The alarm of a member
+ * without a report stays, because nobody knows how full its database is. The exception is a learner
+ * that does not respond, which raises the alarm again if it returns without room. An alarm that
+ * names no member stays too, because only a person raises such an alarm.
  */
 final class AlarmLifting implements MaintenanceTask {
-    /** A single large write can raise the alarm again although there is room for others. */
+    /**
+     * The pause between two attempts. A single large write can raise the alarm again although there
+     * is room for others.
+     */
     private static final int PAUSE_INTERVALS = 10;
 
     private final AutopilotInterval interval;

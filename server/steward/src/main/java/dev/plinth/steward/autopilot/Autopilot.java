@@ -17,8 +17,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Offers the steps of a member's maintenance tasks, but only in a healthy cluster that is not
- * paused.
+ * The reconciler for {@code --autopilot}. It asks each {@link MaintenanceTask} for its plan, and
+ * passes the most urgent step to the steward, but only while the cluster is healthy and the
+ * autopilot is not paused.
  */
 public final class Autopilot implements Reconciler {
     /** How long to wait after a survey that has led to nothing. */
@@ -38,7 +39,7 @@ public final class Autopilot implements Reconciler {
     /** The most urgent comes first. */
     private final List<MaintenanceTask> tasks = new ArrayList<>();
 
-    /** Those that the next survey is for. */
+    /** The tasks that the next survey is for. */
     private final Set<MaintenanceTask> due = new HashSet<>();
 
     private @Nullable Choice choice;
@@ -47,7 +48,7 @@ public final class Autopilot implements Reconciler {
     private long surveyAt;
 
     /**
-     * @param priority this member's claim to the leadership
+     * @param priority this member's {@code --leader-priority}
      * @param wantsVote whether this member promotes itself if it is a learner
      */
     public Autopilot(
@@ -77,7 +78,10 @@ public final class Autopilot implements Reconciler {
         tasks.add(new QuotaWarning(interval, autopilotLog::closeToQuota));
     }
 
-    /** Only looks after the space, since a keyspace's members and leader follow the cluster. */
+    /**
+     * Creates the autopilot of a keyspace. It only looks after the database's space, since a
+     * keyspace's members and leader follow the cluster.
+     */
     public static Autopilot ofKeyspace(AutopilotInterval interval, Metrics metrics, Log log) {
         return new Autopilot(interval, metrics, log);
     }
@@ -144,8 +148,8 @@ public final class Autopilot implements Reconciler {
     }
 
     /**
-     * A member that ran an earlier release during the pause has skipped the entry, so the word of
-     * any other voter counts too.
+     * Whether this member or any other voter reports a pause. A member that ran an earlier release
+     * when the pause began has skipped its entry.
      */
     private static boolean isPaused(Survey survey) {
         return survey.here().isPaused()

@@ -103,12 +103,14 @@ final class AutopilotLog {
         log.warn("autopilot failed to act", "action", act.action().word(), "error", error);
     }
 
-    /** The member has started from a repair, which has logged its own reason. */
+    /**
+     * Counts the repair from which the member has started. The repair has logged its own reason.
+     */
     void repaired() {
         actions.with(Action.REPAIR.word()).increment();
     }
 
-    /** The action is due, but the cluster is not healthy. */
+    /** Notes that an action is due, but the cluster is not healthy. */
     void waits(Action action, String trouble) {
         if (hold(action, new Held(trouble, true))) {
             log.warn(
@@ -120,28 +122,28 @@ final class AutopilotLog {
         }
     }
 
-    /** One of the action's own rules forbids it. */
+    /** Notes that one of an action's own rules forbids it. */
     void holdsBack(Action action, String reason) {
         if (hold(action, new Held(reason, false))) {
             log.warn(HOLDS_BACK, "action", action.word(), "reason", reason);
         }
     }
 
-    /** The same for a reason that is no cause for concern. */
+    /** Notes that an action waits for a reason that is no cause for concern. */
     void defers(Action action, String reason) {
         if (hold(action, new Held(reason, false))) {
             log.info(HOLDS_BACK, "action", action.word(), "reason", reason);
         }
     }
 
-    /** The action is no longer due, or begins. */
+    /** Notes that an action no longer waits, because it begins or is no longer due. */
     void release(Action action) {
         if (held.remove(action) != null) {
             publish();
         }
     }
 
-    /** Returns whether the reason is new. */
+    /** Records why an action waits, and returns whether the reason is new. */
     private boolean hold(Action action, Held why) {
         boolean isNew = !why.equals(held.put(action, why));
         if (isNew) {

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * again is left alone.
  *
  * <p>Pages that a compaction has left half empty count as used, and only an attempt shows what
- * merging them gives. So a file that is close to the quota gets one after a compaction.
+ * merging them gives. So after a compaction, a file that is close to the quota is defragmented as a
+ * <em>trial</em>.
  */
 final class Defragmenting implements MaintenanceTask {
     private static final long NEVER = Long.MAX_VALUE;

@@ -17,7 +17,7 @@ final class DiskSpeed {
     private long lastNanos;
     private volatile long typicalNanos;
 
-    /** Takes the totals since the member's start. */
+    /** Adds a sample, from the number and total duration of the syncs since the member's start. */
     void sample(long syncs, long syncsNanos) {
         if (syncs == lastSyncs) {
             return;

@@ -17,11 +17,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * Lets the leader hand over to a voter with a higher priority or a much faster disk.
  *
- * <p>Three rules prevent flapping. A leader stays for a while before it looks for another. A disk
- * must be much slower to lose the leadership than to be passed over for it. And a member that has
- * lost the leadership, for whatever reason, waits before it gets it back, twice as long each time.
- * Every member keeps that count about all others, so it survives the restart of the one it is
- * about.
+ * <p>Three rules prevent flapping. A leader stays for a while before it looks for another. The
+ * limit at which a slow disk costs a member its leadership is twice the limit at which a member is
+ * not chosen as the successor. And a member that has lost the leadership, for whatever reason,
+ * waits before it gets it back, twice as long each time. Every member keeps that count about all
+ * others, so the count survives a restart of the member that it is about.
  */
 final class LeaderPlacement implements MaintenanceTask {
     private static final int STEADY_INTERVALS = 60;
@@ -49,7 +49,8 @@ final class LeaderPlacement implements MaintenanceTask {
     private long notBefore;
 
     /**
-     * @param syncNanos as {@link DiskSpeed#typicalNanos}
+     * @param syncNanos how long a sync of this member's log typically takes; 0 while that is
+     *     unknown
      */
     LeaderPlacement(AutopilotInterval interval, long priority, LongSupplier syncNanos) {
         this.interval = interval;

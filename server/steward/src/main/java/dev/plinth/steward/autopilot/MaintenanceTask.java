@@ -5,7 +5,10 @@ import dev.plinth.steward.survey.LocalState;
 import dev.plinth.steward.survey.Survey;
 import org.jspecify.annotations.Nullable;
 
-/** Decides about one kind of action. It asks no one and reads no clock. One thread. */
+/**
+ * Decides when the {@link Autopilot} should take one kind of action, such as a defragmentation. It
+ * sends no request and reads no clock, but gets all facts as arguments. One thread uses it.
+ */
 interface MaintenanceTask {
     sealed interface Plan {}
 
@@ -25,7 +28,10 @@ interface MaintenanceTask {
 
     Action action();
 
-    /** Is called once per interval. Returns whether it is worth asking the other members. */
+    /**
+     * Looks at the member's own state, once per interval. Returns whether it is worth asking the
+     * other members.
+     */
     boolean observe(LocalState here, long now);
 
     /** What to do if the cluster allows it; null for nothing. Changes nothing. */
@@ -36,9 +42,9 @@ interface MaintenanceTask {
         return false;
     }
 
-    /** The last planned step begins. */
+    /** Notes that the last planned step begins. */
     default void began(LocalState here) {}
 
-    /** That step has ended. */
+    /** Notes that this step has ended. */
     void ended(boolean hasSucceeded, LocalState here, long now);
 }

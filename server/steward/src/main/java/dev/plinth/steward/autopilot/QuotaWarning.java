@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Warns when the data itself comes close to the quota, so that no defragmentation will help. The
- * warning comes at once. Finding the largest prefixes reads the whole database, so that waits for
- * this member's turn.
+ * warning comes at once. Finding the largest prefixes reads the whole database, so that is a step
+ * of the steward, which only one member takes at a time.
  */
 final class QuotaWarning implements MaintenanceTask {
     private static final int FIRST_PERCENT = 80;

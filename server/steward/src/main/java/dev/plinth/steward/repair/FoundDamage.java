@@ -5,7 +5,10 @@ import dev.plinth.server.state.storage.MarkFile;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** What is known about damage in a running member's files. Thread-safe. */
+/**
+ * Remembers the damage that the {@link Scrub} or another reader has found in a running member's
+ * files, until a repair or a clean scrub. Thread-safe.
+ */
 public final class FoundDamage {
     private final MarkFile mark;
     private final Log log;
@@ -30,7 +33,7 @@ public final class FoundDamage {
         text = damage;
     }
 
-    /** A check of all files has found no damage. */
+    /** Forgets the damage, because a check of all files has found none. */
     synchronized void nothing() throws IOException {
         text = null;
         mark.clear();

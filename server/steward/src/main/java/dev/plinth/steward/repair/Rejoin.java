@@ -38,9 +38,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the other members, one after another, to let this one rejoin with a new id. Then it moves
- * the files aside without deleting them. It only touches them after the others have agreed, so a
- * refusal loses nothing.
+ * The repair of a member with damaged files, at its start. It asks the other members, one after
+ * another, to remove this one and add it again with a new id. Then it moves the files aside without
+ * deleting them. It only touches them after the others have agreed, so a refusal loses nothing.
  */
 public final class Rejoin implements Joiner {
     /** How a member in this state responds to most requests. */
@@ -87,7 +87,10 @@ public final class Rejoin implements Joiner {
     private int calls;
     private String lastReason = "nobody answers";
 
-    /** The reason of a healthy member says more than that of one that needs a repair itself. */
+    /**
+     * Whether {@link #lastReason} comes from a healthy member. Its reason says more than that of
+     * one that needs a repair itself.
+     */
     private boolean hasDecision;
 
     /** Null until a member has listed the cluster, which comes before any request for a repair. */
@@ -172,7 +175,8 @@ public final class Rejoin implements Joiner {
     }
 
     /**
-     * The member that has removed this one adds it again, however long it has to wait for a quorum.
+     * Whether some member may still add this one. The member that has removed it adds it again,
+     * however long it has to wait for a quorum.
      */
     private boolean mayBeAdded() {
         return !unwilling.containsAll(others);
@@ -195,8 +199,9 @@ public final class Rejoin implements Joiner {
     }
 
     /**
-     * A member that is behind may list a voter as the learner that it once was. If this one
-     * believed that, it would never ask for its vote again.
+     * If a list shows this member as a learner, this asks for a list that a quorum confirms. A
+     * member that is behind may list a voter as the learner that it once was. If this one believed
+     * that, it would never ask for its vote again.
      */
     private CompletableFuture<Peers.Response> confirmRole(String url, Peers.Response listing) {
         ClusterMember self = wasLearner == null && listing.status() == 200 ? selfIn(listing) : null;
@@ -217,6 +222,7 @@ public final class Rejoin implements Joiner {
         return peers.send(url, PeerRoute.REJOIN, body, left);
     }
 
+    /** Notes this member's entry in another member's list; null if the list has none. */
     private void listedAs(@Nullable ClusterMember self) {
         long id = self == null ? 0 : self.id();
         if (wasLearner == null) {

@@ -8,10 +8,13 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Decides what to do for another member that has asked for help. */
+/**
+ * Decides on the next step for another member that has asked for a repair: its removal, its
+ * addition as a learner, or its promotion.
+ */
 record RepairRules(Survey survey) {
     /**
-     * What somebody has asked for.
+     * A request for a new member id, or for a repaired learner's vote.
      *
      * @param isForVote false if it is for a new id
      * @param urls the peer URLs of the affected member
@@ -37,7 +40,10 @@ record RepairRules(Survey survey) {
         };
     }
 
-    /** The next step for a confirmed request. It waits without a reason if all is done. */
+    /**
+     * The next step for a confirmed request. If all is done, that is a {@code Wait} with an empty
+     * reason.
+     */
     Step decide(Request request) {
         ClusterMember listed = find(survey.here().members(), request.urls());
         if (!(survey.reports().at(request.urls()) instanceof Report.Damaged(long wantedId))) {

@@ -39,8 +39,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A running member's part in repairs. It helps other members that ask, restarts if its own files
- * are damaged, and gets its vote back after its own repair.
+ * The reconciler for {@code --auto-repair} in a running member. It removes and adds again the other
+ * members that ask for a repair. It restarts this member if its own files are damaged, and gets its
+ * vote back after its own repair. A <em>debt</em> is an entry of {@link OwedRepairs}: a member that
+ * this one has removed, and must add again.
  */
 public final class Repairs implements Reconciler {
     /** Begins the refusal for a process that is no member, and that this one has not removed. */
@@ -51,7 +53,10 @@ public final class Repairs implements Reconciler {
 
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    /** Each attempt stops the member for a while, so this doubles with each refusal. */
+    /**
+     * The pause before this member asks again after a refused repair. Each attempt stops the member
+     * for a while, so the pause doubles with each refusal.
+     */
     private static final long AFTER_REFUSAL_NANOS = TimeUnit.MINUTES.toNanos(5);
 
     private static final int DOUBLINGS_MAX = 8;
@@ -235,16 +240,20 @@ public final class Repairs implements Reconciler {
                         || listedDebts(here).findAny().isPresent());
     }
 
+    /** Returns the peer URLs of the debts whose members are in the cluster now. */
     private Stream<List<String>> listedDebts(LocalState here) {
         return owed.all().stream()
                 .filter(urls -> {
                     ClusterMember listed = RepairRules.find(here.members(), urls);
-                    // A leaving one will need its repair when its removal is complete.
+                    // A leaving member will need its repair when its removal is complete.
                     return listed != null && !isLeaving.test(listed.id());
                 });
     }
 
-    /** A member that is listed and no longer asks was added again, or has never been removed. */
+    /**
+     * Drops the debts that are paid. A member that is listed and no longer asks was added again, or
+     * has never been removed.
+     */
     private void forgetDebts(Survey survey) {
         for (List<String> urls : listedDebts(survey.here()).toList()) {
             try {
@@ -261,8 +270,9 @@ public final class Repairs implements Reconciler {
     }
 
     /**
-     * A removal that has timed out may still be in the log, and a read passes without it. Only once
-     * a later entry is applied has it either taken effect or been dropped.
+     * Whether the outcome of the last proposed removal is known. A removal that has timed out may
+     * still be in the log, and a linearizable read passes without it. Only once a later entry is
+     * applied has it either taken effect or been dropped.
      */
     private boolean isSettled(List<String> urls) {
         CompletableFuture<Void> later = afterRemoval.get(urls);
@@ -329,7 +339,10 @@ public final class Repairs implements Reconciler {
                 : new Step.Wait("");
     }
 
-    /** Returns the step that a request needs, or responds to it. */
+    /**
+     * Returns the step that a request needs. If there is none, it responds to the request and
+     * returns null.
+     */
     private @Nullable Step serve(RepairRules.Request request, Survey survey) {
         RepairRules rules = new RepairRules(survey);
         if (!rules.isConfirmed(request)) {

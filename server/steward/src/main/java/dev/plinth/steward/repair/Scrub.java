@@ -30,7 +30,7 @@ public final class Scrub implements Agent, AutoCloseable {
     private static final long SECOND = 1_000_000_000L;
     private static final long TURN_BYTES = 1 << 20;
 
-    /** There is more important work right after the start. */
+    /** The delay of the first pass, because there is more important work right after the start. */
     private static final long FIRST_PASS_NANOS = 60 * SECOND;
 
     private static final long NEVER_NANOS = Long.MAX_VALUE / 2;
@@ -65,7 +65,7 @@ public final class Scrub implements Agent, AutoCloseable {
         this(member, found, null);
     }
 
-    /** The same, but each pass waits until it gets the turn. */
+    /** Creates a scrub whose passes wait until no other store of the member is being scrubbed. */
     public Scrub(OpenedMember member, FoundDamage found, DiskTurns.@Nullable Turn diskTurn) {
         this.diskTurn = diskTurn;
         MemberContext around = member.around();
@@ -177,7 +177,8 @@ public final class Scrub implements Agent, AutoCloseable {
         } else if (turn.isComplete()) {
             end();
             metrics.complete(clock.wallMillis());
-            // Otherwise the others would never count on this member, and nothing would repair it.
+            // Forget earlier damage. Otherwise the others would never count on this member, and
+            // nothing would repair it.
             readers.forget();
             found.nothing();
             messages.info(

@@ -4,13 +4,17 @@ import dev.plinth.steward.survey.LocalState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A keyspace's reconciler. A survey wakes its whole group, so while surveys lead to nothing and the
- * keyspace does not change, they become rare. One thread.
+ * Wraps a keyspace's reconciler, and lengthens the pauses between its surveys while they lead to
+ * nothing and the keyspace does not change. The reason is that each survey wakes the keyspace's
+ * whole group. One thread.
  */
 public final class BackoffReconciler extends ForwardingReconciler {
     private static final int PAUSE_INTERVALS_MAX = 120;
 
-    /** The reconciler has short pauses of its own, after which it may want to go on. */
+    /**
+     * For how long after a pause the steward keeps asking. The wrapped reconciler has short pauses
+     * of its own, after which it may want to go on.
+     */
     private static final int AWAKE_INTERVALS = 12;
 
     private record Facts(long index, long compactedRevision, long quotaBytes, boolean isPaused) {}
@@ -54,7 +58,10 @@ public final class BackoffReconciler extends ForwardingReconciler {
         awakeUntil = retryAt + AWAKE_INTERVALS * intervalNanos;
     }
 
-    /** When it wants to be asked again, apart from the keyspace's own timers. */
+    /**
+     * Returns the time until {@link #isDue} should be called again, in addition to the calls from
+     * the keyspace's own timers.
+     */
     public long idleNanosMax() {
         return askedAt >= awakeUntil ? Long.MAX_VALUE : Math.max(intervalNanos, retryAt - askedAt);
     }

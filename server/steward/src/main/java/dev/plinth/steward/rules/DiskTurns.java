@@ -62,7 +62,8 @@ public final class DiskTurns {
         }
 
         /**
-         * The same reconciler, whose long steps need the turn. Lifting an alarm never waits for it.
+         * Wraps a reconciler so that its long steps wait for the turn. Lifting an alarm never waits
+         * for it.
          */
         public Reconciler around(Reconciler reconciler) {
             return new ForwardingReconciler(reconciler) {

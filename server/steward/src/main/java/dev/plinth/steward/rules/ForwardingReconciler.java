@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
 
-/** A reconciler that adds something to another one. */
+/**
+ * The base class for wrappers of a reconciler. It passes all calls on, and tells the subclass when
+ * an attempt is over.
+ */
 abstract class ForwardingReconciler implements Reconciler {
     private final Reconciler inner;
 

@@ -8,15 +8,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
-/** How a process without usable files gets a member. One thread calls {@link #turn}. */
+/**
+ * Gets a member ID from the cluster for a process without usable files, before its member can
+ * start. There is one for repairs, and one for the pods of a StatefulSet. One thread calls {@link
+ * #turn}.
+ */
 public interface Joiner {
     /** What the process says at its peer URLs meanwhile. Any thread. */
     Report report();
 
     /**
-     * Continues where it is possible, without waiting for others.
+     * Does what can be done now, without waiting for responses.
      *
-     * @return null until the member can start
+     * @return how to start the member; null until it can start
      */
     @Nullable StartPlan turn() throws StartException, IOException;
 

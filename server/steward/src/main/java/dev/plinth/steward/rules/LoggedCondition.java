@@ -1,6 +1,5 @@
 package dev.plinth.steward.rules;
 
-import dev.plinth.server.observability.Log;
 import dev.plinth.steward.survey.AutopilotStatus;
 import java.util.function.BiConsumer;
 
@@ -12,7 +11,7 @@ public final class LoggedCondition {
     private String last = "";
 
     /**
-     * @param line a method of {@link Log}
+     * @param line writes the log line, such as {@code log::warn}
      */
     public LoggedCondition(String message, BiConsumer<String, Object[]> line) {
         this(message, line, false);
@@ -36,7 +35,10 @@ public final class LoggedCondition {
         return last.isEmpty() ? "" : start + message + ": " + last;
     }
 
-    /** An empty reason means that the condition has ended. */
+    /**
+     * Sets the reason, and logs it if it is new. An empty reason means that the condition has
+     * ended.
+     */
     public synchronized void because(String reason) {
         if (!reason.isEmpty() && !reason.equals(last)) {
             line.accept(message, new Object[] {"reason", reason});

@@ -8,9 +8,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
 
 /**
- * A feature, as the steward sees it. It says when a survey is worth making and which step it wants,
- * and logs what comes of that. Only the steward's thread calls it; {@code now} is the time in
- * nanoseconds since the steward's start.
+ * One feature of the steward, such as repair or the autopilot. It says when a survey is worth
+ * making and which step it wants, and logs what comes of that. Only the steward's thread calls it;
+ * {@code now} is the time in nanoseconds since the steward's start.
  */
 public interface Reconciler {
     /**
@@ -36,22 +36,25 @@ public interface Reconciler {
     /** The next step. It is only taken if the next survey leads to it too. */
     Step decide(Survey survey, long now);
 
-    /** The step must wait, because it is not safe or another member has its turn. */
+    /**
+     * Tells it that its step must wait, because the step is not safe or another member has its
+     * turn.
+     */
     void waits(String reason, long now);
 
-    /** The step must wait, because another group on these members objects. */
+    /** Tells it that its step must wait, because a keyspace objects. */
     default void refused(String reason, long now) {
         waits(reason, now);
     }
 
-    /** What says why its steps wait, for the member's report. Any thread. */
+    /** Returns the conditions that say why its steps wait, for the member's report. Any thread. */
     default Stream<LoggedCondition> conditions() {
         return Stream.empty();
     }
 
-    /** The steward takes the step. */
+    /** Tells it that the steward takes its step. */
     default void began(LocalState here) {}
 
-    /** The step has ended. One that has failed may still take effect. */
+    /** Tells it that its step has ended. A step that has failed may still take effect. */
     void ended(Step step, Outcome outcome, LocalState here, long now);
 }

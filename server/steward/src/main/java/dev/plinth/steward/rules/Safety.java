@@ -33,7 +33,10 @@ public record Safety(Survey survey) {
     public static final String NO_ROOM =
             "there is no room for another learner; raise --max-learners on all members";
 
-    /** A member that has applied less refuses its own clients' writes. */
+    /**
+     * How many entries a member may be behind in applying. A member that is further behind refuses
+     * its own clients' writes.
+     */
     private static final long APPLY_LAG_MAX = 5000;
 
     public boolean allows(Step step) {
@@ -60,7 +63,10 @@ public record Safety(Survey survey) {
 
     // --- the state of one member ---
 
-    /** A connection may outlive its process by seconds, so the member must also have responded. */
+    /**
+     * Whether a member is connected and has responded. A connection may outlive its process by
+     * seconds, so it is not enough.
+     */
     public boolean isUp(ClusterMember member) {
         boolean responds =
                 report(member) != null
@@ -88,7 +94,10 @@ public record Safety(Survey survey) {
         return here().suspects(id) && !isDisarmedSince();
     }
 
-    /** A member that a damaged page has stalled never applies the entry that ends an alarm. */
+    /**
+     * Whether another member has applied more than this one, and has no CORRUPT alarm. A member
+     * that a damaged page has stalled never applies the entry that ends an alarm.
+     */
     private boolean isDisarmedSince() {
         return survey.others()
                 .anyMatch(other ->
@@ -117,7 +126,8 @@ public record Safety(Survey survey) {
     }
 
     /**
-     * A member has a name once it has started. If nobody tells what it stores, a quorum must do.
+     * Whether a member has started, which its name shows, and has stored the recent entry. If
+     * nobody reports what it has stored, it is enough that the entry is committed.
      */
     private boolean hasCaughtUp(ClusterMember member) {
         return !member.name().isEmpty() && hasStored(member);
@@ -128,7 +138,10 @@ public record Safety(Survey survey) {
                 >= survey.recentIndex();
     }
 
-    /** An etcd that leads commits nothing while its disk hangs, and release 0.4.0 hands over. */
+    /**
+     * Whether there is evidence of what a member stores: a report, or that it leads. An etcd that
+     * leads commits nothing while its disk hangs, and release 0.4.0 hands over.
+     */
     private boolean isProven(ClusterMember member) {
         return survey.storedIndex(member.id()).isPresent() || member.id() == here().leaderId();
     }
@@ -181,7 +194,10 @@ public record Safety(Survey survey) {
         return isSafe ? null : flaws(voters, member.id(), this::flaw);
     }
 
-    /** Without a sound majority, the damaged files may have the last intact copy of some writes. */
+    /**
+     * Objects to a repair unless the sound voters are a majority. Without a sound majority, the
+     * damaged files may have the last intact copy of some writes.
+     */
     private @Nullable String againstRepair(Report.Running view, long damagedId) {
         List<ClusterMember> voters = view.voters();
         if (isMajority(voters, damagedId, this::isSound)) {
@@ -198,8 +214,9 @@ public record Safety(Survey survey) {
     }
 
     /**
-     * A pod that stops keeps its data, so the others only have to vote. A voter counts if nobody
-     * can tell what it stores, because waiting brings no proof and only ends with a kill.
+     * Objects to this member's stop unless the others keep a quorum. A pod that stops keeps its
+     * data, so the others only have to vote. A voter counts if nobody can tell what it stores,
+     * because waiting brings no proof and only ends with a kill.
      */
     private @Nullable String againstStop() {
         List<ClusterMember> voters = here().own().voters();
@@ -227,7 +244,10 @@ public record Safety(Survey survey) {
 
     // --- learners ---
 
-    /** A learner gets its data from the leader. Replicas take places too. */
+    /**
+     * Objects to a new learner if the leader, which would give it its data, may have wrong keys, or
+     * if {@code --max-learners} is reached. Replicas count as learners.
+     */
     private @Nullable String againstLearner(Report.Running view, long replacedId) {
         // A damaged leader stops leading before its repair.
         if (view.leaderId() != 0 && view.leaderId() != replacedId && isSuspect(view.leaderId())) {

@@ -17,8 +17,8 @@ import java.util.stream.IntStream;
 record LeaderRules(SetState set, SetSize size, Survey survey) {
 
     /**
-     * Removals come first. Pods that leave run only for their grace period, and afterwards their
-     * votes would be missing.
+     * Returns the first step that is wanted and safe. Removals come first. Pods that leave run only
+     * for their grace period, and afterwards their votes would be missing.
      */
     Step decide() {
         Safety safety = new Safety(survey);

@@ -160,8 +160,9 @@ public final class Pod {
     }
 
     /**
-     * The chart cannot see a change of peer TLS or of the domain if a tool such as Argo CD applies
-     * it. A pod that fails ends the rollout before it has cut the other members off too.
+     * Fails the start if the pod's peer URL differs from the one that the cluster knows. The Helm
+     * chart cannot detect a change of peer TLS or of the domain if a tool such as Argo CD applies
+     * it. A pod that fails ends the rollout before that has cut off the other members too.
      */
     private void requireSameUrl(long memberId, Map<Long, ClusterMember> members)
             throws StartException {

@@ -48,7 +48,7 @@ public final class PodJoiner implements Joiner {
     private long askAtNanos;
 
     /**
-     * @param random must not repeat itself in another process
+     * @param random makes new member IDs, so it must not give the same numbers in another process
      */
     public PodJoiner(
             Pod pod, Peers peers, Disk disk, DataDir dir, Clock clock, RandomGenerator random)
@@ -108,8 +108,9 @@ public final class PodJoiner implements Joiner {
     }
 
     /**
-     * Returns null if the ConfigMap could not be changed. The cluster's token is random, so that no
-     * member of an earlier cluster fits into this one.
+     * Records a new cluster in the ConfigMap, and returns the plan for founding it; null if the
+     * ConfigMap could not be changed. The cluster's token is random, so that no member of an
+     * earlier cluster fits into this one.
      */
     private @Nullable StartPlan foundCluster(ClusterRecord record, String earlierToken)
             throws IOException, StartException {

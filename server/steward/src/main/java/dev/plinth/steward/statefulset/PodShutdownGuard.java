@@ -27,13 +27,22 @@ public final class PodShutdownGuard implements Reconciler {
     private static final long REMOVAL_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final long NEVER = Long.MAX_VALUE;
 
-    /** Long enough for an election. After that, a restart may be what the cluster needs. */
+    /**
+     * How long a pod without a leader keeps waiting: long enough for an election. After that, a
+     * restart may be what the cluster needs.
+     */
     private static final long LEADERLESS_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
 
-    /** A process that is paused sees no leader and holds no election, so that time is left out. */
+    /**
+     * The most that one turn adds to the time without a leader. A process that is paused sees no
+     * leader and holds no election, so its pause must not count.
+     */
     private static final long TURN_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
-    /** A pod that misses a scale-down takes its vote with it, so one failure is not enough. */
+    /**
+     * How often to ask the API server for the size. A pod that misses a scale-down stops while it
+     * is still a voter, so one failed request must not decide.
+     */
     private static final int SIZE_ATTEMPTS = 3;
 
     private final Pod pod;

@@ -4,7 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of a cluster's autopilots.
+ * The state of a cluster's autopilots, as {@code plinth ctl autopilot status} gets it.
  *
  * @param pausedSince in RFC 3339; null unless the responding member has applied a pause
  */

@@ -9,7 +9,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a member knows without asking the others.
+ * The state of a member and of its cluster at one moment, as far as the member knows it without
+ * asking the others. The steward's rules call it {@code here}.
  *
  * @param own its report, without what its steward adds
  * @param connectedNanos for how long each other member has been connected; lacks those that are not
@@ -68,7 +69,8 @@ public record LocalState(
     }
 
     /**
-     * A new member forgets no leader until it knows that it is a learner, so the connection counts.
+     * Whether this member leads, or is connected to its leader. The leader's ID is not enough: a
+     * new member keeps that of a failed leader until it knows that it is a learner.
      */
     public boolean hasLeader() {
         return own.isLeader() || isConnectedFor(leaderId(), 0);

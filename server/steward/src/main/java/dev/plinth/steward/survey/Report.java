@@ -29,9 +29,10 @@ public sealed interface Report {
     record Damaged(long wantedId) implements Report {}
 
     /**
-     * A member that says no more: an etcd, or release 0.3.0 without autopilot and StatefulSet.
+     * A member that responds, but gives no report: an etcd, or release 0.3.0 without autopilot and
+     * StatefulSet.
      *
-     * @param wantsVote as {@link Flag#WANTS_VOTE}
+     * @param wantsVote whether it is a repaired learner of release 0.3.0 that asks for its vote
      */
     record Foreign(boolean wantsVote) implements Report {}
 
@@ -158,7 +159,7 @@ public sealed interface Report {
     /**
      * What a member's autopilot tells the others.
      *
-     * @param hasRoom as {@link DatabaseSpace#hasRoom}
+     * @param hasRoom whether its database is far enough below the quota to end a NOSPACE alarm
      * @param priority its {@code --leader-priority}
      * @param syncNanos how long a sync of its log typically takes; 0 if unknown
      * @param notes what it does and holds back, for people

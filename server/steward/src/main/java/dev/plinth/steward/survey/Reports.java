@@ -14,7 +14,8 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What other processes have reported.
+ * The reports that other processes have given at their peer URLs, and the methods that collect
+ * them.
  *
  * @param byUrl sorted, so that a reason does not waver. It lacks the URLs at which nobody has
  *     responded with a report
@@ -40,8 +41,9 @@ public record Reports(Map<String, Report> byUrl) {
     }
 
     /**
-     * The same for a member that may have stalled. It then knows of no later member, so it also
-     * asks those that the others list.
+     * Asks like {@link #ask(Peers, Collection)}, for a member that may have stopped applying
+     * entries. Such a member does not know the members that were added since, so this also asks
+     * those that the others list.
      */
     public static CompletableFuture<Reports> askWithLaterMembers(
             Peers peers, Collection<String> urls, Report.Running own) {
@@ -76,7 +78,8 @@ public record Reports(Map<String, Report> byUrl) {
     }
 
     /**
-     * Joins the parts. An etcd has none.
+     * Asks at the routes of release 0.3.0, and merges their responses. For an etcd, the result is
+     * empty.
      *
      * @param isServing whether the process runs a member. If not, it must say why
      */

@@ -6,9 +6,11 @@ import java.util.OptionalLong;
 import java.util.stream.Stream;
 
 /**
- * All that the rules know about the cluster.
+ * The facts from which the steward's rules decide: this member's own state, and the reports that it
+ * has just collected from the others.
  *
- * @param here from before the others were asked, so each of its members is older than its report
+ * @param here this member's state from before the others were asked, so each member in it is older
+ *     than its report
  * @param hasQuorum whether a linearizable read passed first. This member has then applied all that
  *     was committed when the survey began
  * @param recentIndex what a sound member must have stored. Before a step, that is an entry which
@@ -17,7 +19,10 @@ import java.util.stream.Stream;
  */
 public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Reports reports) {
 
-    /** The leader's report if it has all parts, since a stalled member misses later changes. */
+    /**
+     * Returns the leader's report if that is complete, and otherwise this member's own. The
+     * leader's is preferred, since a stalled member misses later changes.
+     */
     public Report.Running newestView() {
         return reports.running().stream()
                 .filter(other -> other.isLeader() && other.learnersMax() > 0)
@@ -76,12 +81,12 @@ public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Repor
         return Stream.concat(stored, applied).mapToLong(Long::longValue).max();
     }
 
-    /** The same for their autopilots. */
+    /** The reports of the other members' autopilots. */
     public Stream<Report.Pilot> pilots() {
         return others().map(Report.Running::pilot).filter(Objects::nonNull);
     }
 
-    /** The same for the autopilots of the other voters. */
+    /** The reports of the other voters' autopilots. */
     public Stream<Report.Pilot> votingPilots() {
         return pilots().filter(pilot ->
                 here.otherVoters().stream().anyMatch(voter -> voter.id() == pilot.memberId()));
