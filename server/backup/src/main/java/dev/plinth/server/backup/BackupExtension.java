@@ -123,7 +123,7 @@ final class BackupExtension implements MemberExtension {
     @Override
     public synchronized MemberExtension forKeyspace(KeyspaceHost keyspace) {
         if (sharedFactory == null) {
-            // This only tells ctl backup that there is none.
+            // This extension only tells ctl backup that the keyspace has no backup.
             return new MemberExtension() {
                 @Override
                 public void attach(RunningMember replica) {

@@ -6,7 +6,10 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
-/** What a backup needs to know about its member. Any thread. */
+/**
+ * What a backup needs from its member: whether it leads, and ways to wait until it has caught up.
+ * Any thread.
+ */
 public interface BackupLeadership {
     /** Whether this member believes that it leads. */
     boolean leads();
@@ -27,7 +30,7 @@ public interface BackupLeadership {
     /** Completes when this member has deleted the data of all compactions so far. */
     CompletableFuture<Void> finishCompactions();
 
-    /** Waits for a result of this interface, and turns its failure into that of a step. */
+    /** Waits for a future from this interface, and throws its failure as an {@code IOException}. */
     static void require(CompletableFuture<Void> result) throws IOException {
         try {
             result.join();

@@ -18,7 +18,7 @@ final class BackupMaintenance {
     private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** The work for one session. */
+    /** The objects that do the work for one {@link WriterSession}. */
     private final class Duties {
         private final WriterSession session;
         private final BackupVerifier verifier;
@@ -67,7 +67,7 @@ final class BackupMaintenance {
     private final RetryBackoff expiring;
     private @Nullable Duties duties;
 
-    /** The wall clock less the monotonic one. */
+    /** The wall clock minus the monotonic clock at the last step. A change shows a jump. */
     private long offsetMillis;
 
     private long jumpNanos;
@@ -124,7 +124,7 @@ final class BackupMaintenance {
         return Math.max(POLL_NANOS, nanos);
     }
 
-    /** Gives back what a copy in progress has taken from the member. */
+    /** Releases the permit of a copy in progress, so that another keyspace can make a copy. */
     void stop() {
         if (duties != null) {
             duties.copier.leavePlace();

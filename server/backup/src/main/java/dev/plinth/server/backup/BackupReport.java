@@ -3,7 +3,7 @@ package dev.plinth.server.backup;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a member responds about its backup.
+ * A member's response to {@code plinth ctl backup status} and {@code now}.
  *
  * @param status null if it runs without {@code --backup-url}
  * @param awaitedIndex after a request to back up now, the index that the status will reach

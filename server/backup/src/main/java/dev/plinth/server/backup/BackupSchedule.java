@@ -19,10 +19,13 @@ public record BackupSchedule(
         long retainedCopies,
         int objectBytes,
         Pace pace) {
-    /** Large enough that the delay of a request hardly counts, and small enough for the heap. */
+    /**
+     * The size of an object: large enough that the delay of a request hardly counts, and small
+     * enough for the heap.
+     */
     public static final int OBJECT_BYTES = 4 << 20;
 
-    /** Many keyspaces upload at the same time. */
+    /** A smaller size, because many keyspaces upload at the same time. */
     private static final int KEYSPACE_OBJECT_BYTES = 1 << 20;
 
     static BackupSchedule of(BackupConfig config, Pace pace) {
@@ -53,10 +56,13 @@ public record BackupSchedule(
             long quiescentNanos) {
         private static final long MINUTE = TimeUnit.MINUTES.toNanos(1);
 
-        /** Requests are free, and an unmounted volume takes uploads without an error. */
+        /**
+         * The pace for a directory. It checks often, because requests are free, and an unmounted
+         * volume takes uploads without an error.
+         */
         public static final Pace DIRECTORY = new Pace(MINUTE, MINUTE / 6, true, 300);
 
-        /** Each request costs money. */
+        /** The pace for an S3 bucket, where each request costs money. */
         public static final Pace BUCKET = new Pace(MINUTE, MINUTE, false, 300);
 
         /** A pace that does not quiesce. */
@@ -75,6 +81,10 @@ public record BackupSchedule(
                     360 * heartbeatNanos);
         }
 
+        /**
+         * Whether this is a keyspace's pace, at which an idle backup sends no heartbeats and seldom
+         * checks.
+         */
         boolean quiesces() {
             return quiescentNanos > 0;
         }

@@ -3,12 +3,12 @@ package dev.plinth.server.backup;
 import java.util.List;
 
 /**
- * What a member says about its backup.
+ * The state of a member's backup, as {@code plinth ctl backup status} shows it.
  *
  * @param isInCharge whether it leads. Otherwise it knows nothing about the rest
  * @param history the name of the history that it writes; empty if there is none yet
  * @param key the ID of the key that it encrypts with; empty if it has none
- * @param revision the newest one that can be restored with that key; 0 if there is none
+ * @param revision the newest revision that can be restored with that key; 0 if there is none
  * @param time when the cluster had that state; empty if there is none
  * @param lagSeconds the age of the oldest change that cannot be restored
  * @param checkedSeconds how long ago it checked the target; -1 if it has not yet

@@ -22,7 +22,10 @@ import org.jspecify.annotations.Nullable;
  * has them, and otherwise asks for a new copy. One thread uses it, for one {@link WriterSession}.
  */
 final class BackupVerifier {
-    /** Each restart adds a segment, and each segment a few requests to a check. */
+    /**
+     * A new copy is made once a restore would read more segments than this. Each restart adds a
+     * segment, and each segment a few requests to a check.
+     */
     private static final int SEGMENTS_MAX = 16;
 
     private final WriterSession session;
@@ -88,7 +91,10 @@ final class BackupVerifier {
         return true;
     }
 
-    /** Returns false if it has learned or changed something that needs another check. */
+    /**
+     * Checks the target once. Returns false if it has learned or changed something that needs
+     * another check.
+     */
     private boolean check(Journal.Place uploaded) throws IOException {
         SegmentListing catalog = new SegmentListing(archive);
         Segment own = catalog.segment(session.segment);
@@ -111,6 +117,7 @@ final class BackupVerifier {
         return !repair(proof.reached(), uploaded);
     }
 
+    /** Finds the newest usable copy, and how far the deltas after it lead without a gap. */
     private WriterSession.Proof prove(BackupHistory history, Moment uploaded) throws IOException {
         boolean isNewest = true;
         for (Copy copy : history.latestCopies().reversed()) {

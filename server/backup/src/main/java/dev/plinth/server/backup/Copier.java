@@ -28,7 +28,7 @@ final class Copier {
         private final CopyDraft draft;
         private final DatabaseScan scan;
 
-        /** The scan must wait for this. */
+        /** Completes when the scan may begin. A resumed copy must first wait for compactions. */
         private final CompletableFuture<Void> prepared;
 
         private int parts;
@@ -184,7 +184,8 @@ final class Copier {
             // A copy from the future has a wrong time, or else this member has.
             return Math.abs(nowMillis - copy.ready().millis()) >= interval;
         }
-        // Keyspaces that have begun together must not stay together, so each has its own times.
+        // Each keyspace has its own offset in the interval, so that keyspaces which were created
+        // together do not always copy together.
         long offset =
                 Long.remainderUnsigned(
                         Long.parseUnsignedLong(context.member().cluster(), 16), interval);
@@ -223,7 +224,7 @@ final class Copier {
         return new DatabaseScan(database, start.revision(), context.schedule().objectBytes());
     }
 
-    /** Null if there is nothing to resume. */
+    /** Returns a job that continues an earlier leader's unfinished copy; null if there is none. */
     private @Nullable Job resume(Backend database) throws IOException {
         SegmentListing catalog = new SegmentListing(archive);
         BackupHistory history = catalog.history(catalog.segment(session.segment));
@@ -273,7 +274,7 @@ final class Copier {
         CopyDraft newest = null;
         for (BackupHistory.Stretch stretch : history.since(afterIndex)) {
             String segment = stretch.segment().name();
-            // One that goes on without us may have parts from another cluster.
+            // A segment that has grown beyond this history may have parts from another cluster.
             boolean isOwn =
                     stretch.limit() == null || stretch.reaches(stretch.segment().endIndex());
             for (String id : isOwn ? archive.drafts(segment) : List.<String>of()) {

@@ -54,7 +54,7 @@ final class DatabaseScan {
     private byte @Nullable [] earlierRevisionsBelow;
 
     /**
-     * @param revision the last one to read
+     * @param revision the last revision to read
      */
     DatabaseScan(Backend backend, long revision, int partBytes) {
         this.backend = backend;
@@ -66,7 +66,7 @@ final class DatabaseScan {
 
     /**
      * Goes on after a part of an earlier scan. The database must have finished all compactions that
-     * the earlier one had begun.
+     * the earlier scan's database had begun.
      *
      * @return false if that scan had not reached the revisions, so that there is little to gain
      */
@@ -136,7 +136,10 @@ final class DatabaseScan {
         }
     }
 
-    /** Goes back as far as there is room, and then adds the rows in their usual order. */
+    /**
+     * Adds the next revisions. It moves the cursor back as far as the part has room, and then adds
+     * these rows in ascending order.
+     */
     private void readRevisions(Cursor cursor) {
         boolean more =
                 cursor.seek(Objects.requireNonNull(revisionsBelow))

@@ -19,7 +19,7 @@ final class DeltaMerger {
     /** If fewer deltas than this fill an object, they are large already, and are not merged. */
     private static final int DELTAS_MIN = 8;
 
-    /** A delta whose predecessors are still to be deleted. */
+    /** A merged delta whose small deltas are still to be deleted. */
     private record Merged(Delta delta, long nanos) {}
 
     private final WriterSession session;

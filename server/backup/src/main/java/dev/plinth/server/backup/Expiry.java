@@ -33,12 +33,19 @@ import org.jspecify.annotations.Nullable;
 final class Expiry {
     private static final long FOREIGN_MILLIS = TimeUnit.DAYS.toMillis(30);
 
-    /** Until then, objects without a complete copy may belong to one that another member makes. */
+    /**
+     * For this many heartbeat intervals, objects without a complete copy may belong to a copy that
+     * another member is making.
+     */
     private static final int ABANDONED_BEATS = 60;
 
-    /** By then, a cluster that this one was restored from has shown whether it still runs. */
+    /**
+     * After this many heartbeat intervals, a cluster that this one was restored from has shown
+     * whether it still runs.
+     */
     private static final int SILENT_BEATS = 10;
 
+    /** The names of objects to delete, which are listed only as they are needed. */
     interface Names {
         /** Null after the last one. */
         @Nullable String next() throws IOException;
@@ -63,7 +70,7 @@ final class Expiry {
     }
 
     /**
-     * What to delete, in that order.
+     * Returns the objects to delete, in the order of their deletion.
      *
      * @param proven the copy on which the reported revision rests
      * @param running the copy in progress
@@ -151,6 +158,10 @@ final class Expiry {
         return managed;
     }
 
+    /**
+     * Whether {@code earlier} belongs to the past of {@code later}, and not to another cluster that
+     * still runs.
+     */
     private boolean isPast(Segment earlier, Segment later) throws IOException {
         SegmentLabel label = later.label();
         if (label == null || !label.seen().containsKey(earlier.name())) {
@@ -190,8 +201,8 @@ final class Expiry {
             if (millis <= retentionStartMillis) {
                 first = i;
             } else if (millis <= nowMillis) {
-                // One from the future has a wrong time, and must not keep all later ones until
-                // then.
+                // A copy from the future does not end the loop: its time is wrong, and must not
+                // keep all later copies until then.
                 break;
             }
         }

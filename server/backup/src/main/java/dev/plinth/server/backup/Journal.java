@@ -38,7 +38,10 @@ public final class Journal implements ChangeListener {
     /** In place of an entry's size: changes are missing up to this moment. */
     static final int HOLE = -1;
 
-    /** The place after an entry. */
+    /**
+     * The place after an entry: the entry's moment, and the position in the ring at which the next
+     * entry begins.
+     */
     record Place(Moment moment, long position) {}
 
     /**
@@ -144,7 +147,10 @@ public final class Journal implements ChangeListener {
         beforeCheckpoint.run();
     }
 
-    /** Sets what runs after each entry, on the apply loop and without this journal's lock. */
+    /**
+     * Sets the action that runs after each entry, on the apply loop and without this journal's
+     * lock.
+     */
     void onEntry(Runnable action) {
         afterEntry = action;
     }

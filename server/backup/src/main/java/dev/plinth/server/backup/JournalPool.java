@@ -26,7 +26,10 @@ final class JournalPool implements AutoCloseable {
 
     private static final int SLAB_PAGES = 64;
 
-    /** A leader has uploaded an entry of this age, unless the target fails. */
+    /**
+     * The age at which an entry counts as old. A leader has uploaded it by then, unless the target
+     * fails.
+     */
     private static final long OLD_MILLIS = 30_000;
 
     /** A start reads this much of each keyspace's history at most. */
@@ -49,7 +52,10 @@ final class JournalPool implements AutoCloseable {
         this.clock = clock;
     }
 
-    /** Call {@link #balance} after each entry, and {@link #remove} after the last one. */
+    /**
+     * Creates a keyspace's journal. Call {@link #balance} after each entry, and {@link #remove}
+     * after the last one.
+     */
     Journal add(Supplier<Backend> backend, KeyValueStore store) {
         Journal journal = new Journal(backend, store, clock, new PagedRing());
         journals.add(journal);
@@ -135,7 +141,10 @@ final class JournalPool implements AutoCloseable {
         arena.close();
     }
 
-    /** It reads under its lock, because a page that it gives back goes to another keyspace. */
+    /**
+     * A ring buffer of pages from the pool. It reads under its lock, because a page that it gives
+     * back goes to another keyspace.
+     */
     private final class PagedRing implements RingBuffer {
         /** The page with a number is at that number modulo the length. */
         private MemorySegment[] pages = new MemorySegment[2];

@@ -9,7 +9,9 @@ final class RetryBackoff {
     private static final long FIRST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long LOG_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    /** A target that is down fails for all keyspaces at once. */
+    /**
+     * A keyspace logs less often, because a target that is down fails for all keyspaces at once.
+     */
     private static final long KEYSPACE_LOG_NANOS = TimeUnit.HOURS.toNanos(1);
 
     /** A step. It returns whether it did something. */

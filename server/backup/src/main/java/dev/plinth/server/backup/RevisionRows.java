@@ -15,7 +15,10 @@ import java.nio.ByteBuffer;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Reads from the database's history what revisions have written. One thread. */
+/**
+ * Reads the rows of a revision from the database's history. {@link JournalFile} uses this to
+ * rebuild the journal's entries at a start. One thread.
+ */
 final class RevisionRows implements AutoCloseable {
     private final ReadTransaction read;
     private final Scan scan = new Scan();
@@ -27,7 +30,8 @@ final class RevisionRows implements AutoCloseable {
     }
 
     /**
-     * The rows of a revision followed by others, which are valid until the next call.
+     * Returns the rows of a revision, followed by the rows in {@code others}. The result is valid
+     * until the next call.
      *
      * @param bytes the size that the revision's rows had; 0 to read none
      * @return null if a compaction has deleted some

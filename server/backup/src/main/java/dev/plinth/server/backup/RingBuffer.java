@@ -3,8 +3,8 @@ package dev.plinth.server.backup;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Bytes in native memory, of which new ones replace the oldest. A position counts all bytes that
- * were ever written. {@link Journal} says who may use it when.
+ * The native memory of a {@link Journal}, in which new bytes replace the oldest. A position counts
+ * all bytes that were ever written. {@link Journal} says who may use it when.
  */
 interface RingBuffer {
     long capacity();
@@ -27,6 +27,6 @@ interface RingBuffer {
     /** Copies bytes to the start of {@code target}. Those that it no longer has are arbitrary. */
     void read(long position, MemorySegment target, long length);
 
-    /** Nobody needs the bytes before this position any more. */
+    /** Tells the ring that nobody needs the bytes before this position any more. */
     default void release(long position) {}
 }

@@ -62,7 +62,7 @@ final class SegmentChooser {
         }
     }
 
-    /** The target no longer has the segment of a session. */
+    /** Notes that the target no longer has the segment of a session. */
     void lost(WriterSession ended) {
         lost = ended;
         lostNanos = context.clock().monotonicNanos();
@@ -116,11 +116,15 @@ final class SegmentChooser {
                 newest.add(segment);
             }
         }
-        // Otherwise, a leader that was paused would take its successor's segment for a foreign one.
+        // Catch up after the listing. Otherwise, a leader that was paused would take its
+        // successor's segment for a foreign one.
         return new Look(newest, number + 1, term, context.member().catchUp());
     }
 
-    /** A copy to a bare mount point would fill the wrong disk, so wait a while for the volume. */
+    /**
+     * Fails for a while after the target has lost its segments, in case its volume is only
+     * unmounted. A copy to a bare mount point would fill the wrong disk.
+     */
     private void awaitVolume(List<String> names) throws IOException {
         WriterSession ended = lost;
         if (ended != null
@@ -169,7 +173,10 @@ final class SegmentChooser {
         return session;
     }
 
-    /** Null unless this member can go on from the end of a segment. */
+    /**
+     * Returns the journal's place for the end of a segment; null unless this member can go on from
+     * there.
+     */
     private Journal.@Nullable Place endInJournal(Segment segment) throws IOException {
         if (Ids.isEncrypted(segment.name()) == archive.keyId().isEmpty()) {
             return null;
@@ -178,7 +185,11 @@ final class SegmentChooser {
         return end != null && context.journal().hasAllAfter(end) ? end : null;
     }
 
-    /** A segment has one key. And only a new label can say that it is newer than another one. */
+    /**
+     * Whether this member may add to a segment. It must have this member's key, since a segment has
+     * only one. It must also be the newest, since only a new label can say that a segment is newer
+     * than another.
+     */
     private boolean mayAppendTo(Segment segment, Journal.Place end, List<Segment> newest) {
         SegmentLabel label = segment.label();
         return label == null

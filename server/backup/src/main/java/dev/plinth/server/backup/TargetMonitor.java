@@ -19,10 +19,16 @@ import java.util.stream.Stream;
 final class TargetMonitor {
     private static final String WORK = "list the target";
 
-    /** A younger check is not repeated without a reason, because each request may cost money. */
+    /**
+     * A check that is younger than this many heartbeat intervals is not repeated without a reason,
+     * because each request may cost money.
+     */
     private static final int FRESH_BEATS = 10;
 
-    /** One keyspace that keeps losing objects must not keep all others checking. */
+    /**
+     * The least number of heartbeat intervals between two checks of all keyspaces. One keyspace
+     * that keeps losing objects must not keep all others checking.
+     */
     private static final int SWEEP_BEATS = 60;
 
     /** A keyspace whose last check this member still relies on. */
@@ -53,11 +59,14 @@ final class TargetMonitor {
     }
 
     /**
+     * Lists the keyspaces' folders, and asks for a check of each backup whose folder is missing,
+     * and of the one with the oldest check. After a loss, it asks for checks of all.
+     *
      * @param running the backups of this member's replicas, with the names of their keyspaces
      */
     void turn(Map<KeyspaceBackup, String> running) {
         boolean hasNewLoss = countLosses(running.keySet());
-        // Before the listing, so that each of these had its folder when that began.
+        // Collect these before the listing, so that each had its folder when the listing began.
         List<Vouched> vouched =
                 running.entrySet().stream().flatMap(TargetMonitor::vouched).toList();
         Set<String> folders;

@@ -50,7 +50,10 @@ final class Uploader {
                         context);
     }
 
-    /** The member has applied its own announcement. Any thread. */
+    /**
+     * Allows uploads. Call this once the member has applied the entry with which it announces its
+     * name and URLs after a start. Any thread.
+     */
     void announced() {
         // The journal's end is not enough. A member whose attributes have not changed gets here
         // once it has applied the term's empty entry, which the journal leaves out.
@@ -159,7 +162,10 @@ final class Uploader {
         return isDue && upload(current);
     }
 
-    /** Without an entry now and then, an idle cluster's backup would look like one that stopped. */
+    /**
+     * Proposes a log entry without effect if the cluster has been idle. Without an entry now and
+     * then, an idle cluster's backup would look like one that stopped.
+     */
     private void proposeHeartbeatIfDue() {
         long pause = Math.max(context.pace().heartbeatNanos(), context.schedule().intervalNanos());
         if (!context.pace().quiesces()

@@ -19,7 +19,7 @@ final class WriterSession {
     /**
      * What a check of the target has found.
      *
-     * @param copy the newest one that can be restored with this member's key; null for none
+     * @param copy the newest copy that can be restored with this member's key; null for none
      * @param reached where the changes after that copy lead without a gap; null without a copy
      * @param isWhole whether that is all that was uploaded, so that later uploads extend it
      * @param wantsCopy whether a new copy is needed before the schedule says so
@@ -67,7 +67,7 @@ final class WriterSession {
         return member.leads() && member.term() == term;
     }
 
-    /** Fails, and ends the session, unless the target still is the one with this segment. */
+    /** Reads the segment's label. Fails, and ends the session, unless the target still has it. */
     void requireLabel(Archive archive) throws IOException {
         try {
             requireLabel(archive.label(segment));

@@ -13,12 +13,15 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import software.amazon.awssdk.profiles.ProfileFile;
 
-/** Gives the key that signs the next request. Any thread. */
+/** Provides the access key that signs the next request to S3. Any thread. */
 interface AccessKeys {
-    /** May block while it asks a service. */
+    /** Returns the key to use now. May block while it asks a service. */
     GivenKey current() throws IOException;
 
-    /** Fails if a file of the source is unusable. Makes no request. */
+    /**
+     * Creates the provider for a source of credentials. It fails if a file of the source is
+     * unusable, and makes no request.
+     */
     static AccessKeys of(
             S3Location.Credentials source, HttpClientFactory connections, InstantSource clock)
             throws IOException {

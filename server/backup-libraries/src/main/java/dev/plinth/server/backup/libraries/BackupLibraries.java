@@ -11,8 +11,9 @@ import java.io.IOException;
 import java.security.GeneralSecurityException;
 
 /**
- * zstd from aircompressor, AES-256-GCM from Tink, and S3 from the AWS SDK. None of them has native
- * code, so none needs a temporary directory or holds up the garbage collector.
+ * Implements the backup's {@link Libraries} with zstd from aircompressor, AES-256-GCM from Tink,
+ * and S3 from the AWS SDK. None of them has native code, so none needs a temporary directory or
+ * holds up the garbage collector.
  */
 public final class BackupLibraries implements Libraries {
     private final ZstdCompressor compressor = new ZstdCompressor();

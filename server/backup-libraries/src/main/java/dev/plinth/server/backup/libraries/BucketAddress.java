@@ -15,8 +15,8 @@ import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 
 /**
- * Tells the SDK where the bucket is, if the URL has an endpoint. The SDK's own rules accept no
- * underscore in a host, and silently put some buckets into the path. Any thread.
+ * Tells the AWS SDK where the bucket is, if the backup's URL has an endpoint. The SDK's own rules
+ * accept no underscore in a host, and silently put some buckets into the path. Any thread.
  */
 final class BucketAddress implements S3EndpointProvider {
     private final S3Location location;
@@ -37,7 +37,10 @@ final class BucketAddress implements S3EndpointProvider {
         return resolve(place == null ? places.getFirst() : place, parameters);
     }
 
-    /** The SDK's rules still say how to sign. */
+    /**
+     * Lets the SDK's rules resolve the endpoint, because they say how to sign, and then replaces
+     * its URL.
+     */
     private static CompletableFuture<Endpoint> resolve(
             S3Endpoint place, S3EndpointParams parameters) {
         EndpointUrl url =

@@ -32,8 +32,9 @@ import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Prepares HTTP connections with timeouts, the trusted CAs, and the proxy that the variables
- * choose. The SDK has other rules for proxies than Go, and only knows the CAs of Java. Any thread.
+ * Prepares the HTTP connections to S3 and to credential services, with timeouts, the trusted CAs,
+ * and the proxy that the environment variables choose. The AWS SDK has other rules for proxies than
+ * Go, and only knows the CAs of Java. Any thread.
  */
 final class HttpClientFactory {
     private static final int CONNECT_MILLIS = 5_000;
@@ -41,7 +42,10 @@ final class HttpClientFactory {
 
     private final ProxyVariables proxies;
 
-    /** Java only uses a connection again for the same authenticator and socket factory. */
+    /**
+     * One authenticator for each proxy, because Java only uses a connection again for the same
+     * authenticator and socket factory.
+     */
     private final Map<ProxyVariables.Proxy, Authenticator> logins = new ConcurrentHashMap<>();
 
     private final List<Certificate> authorities = new ArrayList<>();
@@ -95,7 +99,11 @@ final class HttpClientFactory {
         return proxy;
     }
 
-    /** A tunnel ignores our headers, and an upload cannot be repeated for an authenticator. */
+    /**
+     * Gives the proxy its user and password. HTTPS needs an authenticator, because the request for
+     * the tunnel ignores our headers. Plain HTTP needs the header, because an upload cannot be
+     * repeated when an authenticator is asked.
+     */
     private void logIn(HttpURLConnection connection, ProxyVariables.Proxy proxy) {
         if (connection instanceof HttpsURLConnection) {
             connection.setAuthenticator(logins.computeIfAbsent(proxy, HttpClientFactory::login));

@@ -26,9 +26,9 @@ import software.amazon.awssdk.protocols.query.unmarshall.XmlDomParser;
 import software.amazon.awssdk.protocols.query.unmarshall.XmlElement;
 
 /**
- * Asks one service for a key. The SDK's providers are not used: they take addresses from the
- * process's environment, system properties and home directory, and fall back to others. One thread
- * at a time.
+ * Asks a credential service for a temporary S3 access key: STS, the agent of EKS or ECS, or EC2's
+ * metadata service. The AWS SDK's providers are not used: they take addresses from the process's
+ * environment, system properties and home directory, and fall back to others. One thread at a time.
  */
 final class KeyRequests {
     private static final int RESPONSE_BYTES_MAX = 64 << 10;
@@ -63,7 +63,10 @@ final class KeyRequests {
         }
     }
 
-    /** The platform replaces the file every few hours. */
+    /**
+     * Returns the token that identifies this member to the service. It reads the file each time,
+     * because the platform replaces it every few hours.
+     */
     private String ownToken() throws IOException {
         return switch (service) {
             case WebIdentity identity -> token(identity.tokenFile());
@@ -81,6 +84,7 @@ final class KeyRequests {
         return token;
     }
 
+    /** Returns the token, and remembers it so that error messages can hide it. */
     private String sending(String token) {
         sent.add(token);
         return token;
@@ -118,7 +122,9 @@ final class KeyRequests {
         return fromJson(response(request));
     }
 
-    /** Only version 2 of the protocol, which every instance has. */
+    /**
+     * Asks EC2's metadata service, only with version 2 of its protocol, which every instance has.
+     */
     private Expiring askMetadataService() throws IOException {
         HttpURLConnection request = metadata("/latest/api/token");
         request.setRequestProperty("X-aws-ec2-metadata-token-ttl-seconds", "60");

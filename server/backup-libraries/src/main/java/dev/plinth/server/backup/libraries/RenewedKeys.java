@@ -8,13 +8,16 @@ import java.time.InstantSource;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a key that expires, and replaces it when half of its remaining time is over. That leaves
- * the other half to outlast a failure of the service.
+ * Caches a temporary S3 access key, and replaces it when half of its remaining time is over. That
+ * leaves the other half to outlast a failure of the service.
  */
 final class RenewedKeys implements AccessKeys {
     private static final long PAUSE_SECONDS_MIN = 10;
 
-    /** Also limits how long a slow clock or a revoked key can stop the backup. */
+    /**
+     * The longest time between two renewals. It also limits how long a slow clock or a revoked key
+     * can stop the backup.
+     */
     private static final long PAUSE_SECONDS_MAX = 600;
 
     /** A key from a service. */

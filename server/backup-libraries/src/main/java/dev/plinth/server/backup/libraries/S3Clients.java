@@ -29,8 +29,9 @@ import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.S3ClientBuilder;
 
 /**
- * Makes a client that takes everything from an {@link S3Location}. By default, the SDK would search
- * the home directory and ask a cloud's metadata service for region, credentials and settings.
+ * Makes an S3 client of the AWS SDK that takes all its settings from an {@link S3Location}. By
+ * default, the SDK would search the home directory and ask a cloud's metadata service for region,
+ * credentials and settings.
  */
 final class S3Clients implements AutoCloseable {
     /** Also ends an upload whose bytes the server no longer accepts. */
@@ -44,7 +45,7 @@ final class S3Clients implements AutoCloseable {
     /** The current key and the one before it, which a request under way may still have. */
     private final Deque<GivenKey> used = new ArrayDeque<>();
 
-    /** That of the latest request. */
+    /** The proxy of the latest request, for error messages. */
     private volatile ProxyVariables.@Nullable Proxy proxy;
 
     /** Made at the first request, because that takes a second, which must not delay a start. */
@@ -59,7 +60,7 @@ final class S3Clients implements AutoCloseable {
         this.address = endpoint == null ? null : new BucketAddress(location, endpoint);
     }
 
-    /** The client, which knows where the bucket is. */
+    /** Returns the client. If the bucket's address is still unknown, this first asks the server. */
     S3Client ready() {
         S3Client ready = client();
         if (address != null) {

@@ -9,16 +9,25 @@ import java.util.Objects;
 import javax.net.ssl.SSLException;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/** Words for a failed request: without secrets, in one short line, and with the usual remedy. */
+/**
+ * Makes the message for a failed request to S3: without secrets, in one short line, and with the
+ * usual remedy.
+ */
 final class S3Errors {
     private static final int LENGTH_MAX = 600;
 
-    /** The keys of test servers are words like "test", which would vanish from each message. */
+    /**
+     * Shorter secrets are not hidden. The keys of test servers are words like "test", which would
+     * vanish from each message.
+     */
     private static final int SECRET_LENGTH_MIN = 6;
 
     private S3Errors() {}
 
-    /** Servers repeat parts of a request in their errors, and Java repeats an invalid header. */
+    /**
+     * Returns the message, with the secrets hidden. Servers repeat parts of a request in their
+     * errors, and Java repeats an invalid header.
+     */
     static String text(Throwable error, Collection<String> secrets) {
         String text = Failures.reason(error);
         for (String secret : secrets) {

@@ -25,8 +25,9 @@ import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
 /**
- * A backup in an S3 bucket. Objects have a few MiB, far below the 5 GB of a single PUT, so there
- * are no multipart uploads that could be left unfinished. A response lists at most 1,000 names.
+ * A {@link Target} that stores a backup in an S3 bucket. Objects have a few MiB, far below the 5 GB
+ * of a single PUT, so there are no multipart uploads that could be left unfinished. A response
+ * lists at most 1,000 names.
  */
 final class S3Target implements Target {
     private final S3Clients clients;
@@ -132,7 +133,10 @@ final class S3Target implements Target {
                                 .toList());
     }
 
-    /** In a versioned bucket, MinIO still lists a folder whose objects are all deleted. */
+    /**
+     * Whether a listed folder really has objects. In a versioned bucket, MinIO still lists a folder
+     * whose objects are all deleted.
+     */
     private boolean hasObjects(S3Client s3, String folder) {
         if (foldersInUse.contains(folder)) {
             return true;

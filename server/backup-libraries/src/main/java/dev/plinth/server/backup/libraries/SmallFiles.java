@@ -19,7 +19,7 @@ final class SmallFiles {
         }
     }
 
-    /** Without a byte order mark. */
+    /** Returns a file's text without a byte order mark. */
     static String text(Path file) throws IOException {
         return new String(bytes(file), UTF_8).replace("\uFEFF", "");
     }

@@ -15,7 +15,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The objects in a target. A segment is a folder with copies and changes of one cluster; {@link
+ * Reads, writes and lists the objects of a backup in a {@link Target}: labels, copies, their parts
+ * and drafts, and deltas. A segment is a folder with copies and changes of one cluster; {@link
  * SegmentListing} joins segments to histories. Any thread may read, but each writing thread needs
  * its own instance.
  */
@@ -70,7 +71,7 @@ public final class Archive {
         return target.within(KEYSPACES).folders();
     }
 
-    /** The backup of one of them. */
+    /** The backup of the keyspace with this name. */
     public Archive ofKeyspace(String name) {
         return new Archive(target.within(KEYSPACES + "/" + name), libraries, keys);
     }
@@ -268,6 +269,7 @@ public final class Archive {
         }
     }
 
+    /** Reads an unencrypted JSON object, such as a label or a draft; null if it does not exist. */
     private <T> @Nullable T note(String name, Class<T> type) throws IOException {
         byte[] text;
         try {

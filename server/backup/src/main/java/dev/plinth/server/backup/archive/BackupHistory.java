@@ -8,12 +8,13 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A segment and those that it continues: the copies and changes of one log. It reads older segments
- * only if a question reaches back to them. One thread.
+ * One history of a backup: a chain of segments (folders in the target) with the full copies and
+ * changes of one log. It is given by its last segment, whose label names the one before. It reads
+ * older segments only if a question reaches back to them. One thread.
  */
 public final class BackupHistory {
     /**
-     * What a history uses of a segment.
+     * The part of a segment that belongs to a history.
      *
      * @param limit where the next segment takes over; null for the last one. Whatever the segment
      *     has beyond that may come from another cluster

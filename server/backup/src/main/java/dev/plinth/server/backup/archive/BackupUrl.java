@@ -10,7 +10,10 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Opens the target that a URL names. This checks the URL, but does not contact the target. */
+/**
+ * Opens the directory or S3 bucket that the URL of a backup names. This checks the URL, but does
+ * not contact the target.
+ */
 public final class BackupUrl {
     private static final String FILE = "file://";
     private static final String S3 = "s3://";
@@ -75,7 +78,10 @@ public final class BackupUrl {
                 new ProxyVariables(environment));
     }
 
-    /** Machines set both variables for all their programs, so neither cancels the other. */
+    /**
+     * Chooses the CAs. If both {@code AWS_CA_BUNDLE} and {@code SSL_CERT_FILE} are set, both count,
+     * because machines set them for all their programs.
+     */
     private static S3Location.Trust trust(S3Settings settings) throws IOException {
         String file = settings.firstGiven("ca-file", "AWS_CA_BUNDLE");
         if (file.isEmpty()) {

@@ -22,7 +22,10 @@ public record Copy(Moment start, Moment ready, Run last, List<Run> earlier) {
     static final String FOLDER = "/copies";
     static final String PARTS_FOLDER = "/parts";
 
-    /** Hides a copy from release 0.3, which would restore only its last run. */
+    /**
+     * The suffix of a resumed copy's name. It hides the copy from release 0.3, which would restore
+     * only its last run.
+     */
     static final String RESUMED = "_resumed";
 
     private static final int PARTS_MAX = 999_999;
@@ -78,7 +81,10 @@ public record Copy(Moment start, Moment ready, Run last, List<Run> earlier) {
         return names;
     }
 
-    /** What a name says, so without earlier runs. Null for someone else's object. */
+    /**
+     * Parses an object's name; null if it is not that of a copy. The result has no earlier runs,
+     * because the name does not list them.
+     */
     static @Nullable Copy of(String segment, Target.Item item) {
         Matcher name = NAME.matcher(item.name());
         return name.matches()

@@ -5,7 +5,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An object with all changes between two moments. Deltas of different members may overlap.
+ * An object of the backup with all changes between two moments. Deltas of different members may
+ * overlap.
  *
  * @param after the moment before its first entry
  * @param last its last entry
@@ -31,7 +32,7 @@ public record Delta(String segment, Moment after, Moment last, long bytes) {
         return NAME.matcher(name).matches();
     }
 
-    /** Null for an object that someone else has put there. */
+    /** Parses an object's name; null if it is not that of a delta. */
     static @Nullable Delta of(String segment, Target.Item item) {
         Matcher name = NAME.matcher(item.name());
         return name.matches()

@@ -12,7 +12,7 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compresses, encrypts and checksums one object.
+ * Compresses, encrypts and checksums one object of a backup, and undoes that for reading.
  *
  * <pre>
  *   "PLBK"  version  encrypted  key id  size of the content  zstd frame, or its encryption  CRC-32C

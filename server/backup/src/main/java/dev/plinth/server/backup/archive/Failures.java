@@ -6,7 +6,10 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.util.Objects;
 
-/** Words for failures of a target. Java's own message is often just the name of a file. */
+/**
+ * Turns the failures of a backup's target into messages for people. Java's own message is often
+ * just the name of a file.
+ */
 public final class Failures {
     private Failures() {}
 

@@ -26,14 +26,19 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** A backup in a directory. Only the user who writes it can read it. */
+/**
+ * A {@link Target} that stores a backup in a directory. Only the user who writes it can read it.
+ */
 public final class FileTarget implements Target {
     /** Objects are written here, and then renamed. */
     private static final String UNFINISHED = "unfinished";
 
     private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
 
-    /** If the member's log is on the same device, its syncs wait for one such step at most. */
+    /**
+     * A file is synced after each piece of this size. If the member's log is on the same device,
+     * its syncs then wait for one piece at most.
+     */
     private static final int SYNC_BYTES = 128 << 10;
 
     private static final FileAttribute<?> OWN_FILE =
@@ -56,7 +61,10 @@ public final class FileTarget implements Target {
         /** What only the backup of the main store may use. */
         private static final long MAIN_BYTES = 512L << 20;
 
-        /** A tenant's backup must stop neither the other keyspaces nor the main store's backup. */
+        /**
+         * Returns the larger reserve for a keyspace. A tenant's backup must stop neither the other
+         * keyspaces nor the main store's backup.
+         */
         Reserve forKeyspace() {
             return new Reserve(folders, Math.max(bytes, KEYSPACES_BYTES) + MAIN_BYTES);
         }
@@ -129,7 +137,10 @@ public final class FileTarget implements Target {
         }
     }
 
-    /** The folder may also be on the member's disk by accident, because a volume is not mounted. */
+    /**
+     * Fails if the folder shares a file system with the member, and an object would use the
+     * reserve. The folder may also be there by accident, because a volume is not mounted.
+     */
     private void requireRoom(int length) throws IOException {
         Object device = Files.getAttribute(root, "unix:dev");
         for (Path own : reserve.folders()) {
@@ -241,7 +252,10 @@ public final class FileTarget implements Target {
         return names(root, "", Integer.MAX_VALUE);
     }
 
-    /** The first names after one, in order. The others take no memory. */
+    /**
+     * Returns the first {@code max} names after {@code after}, in order, without holding the other
+     * names in memory.
+     */
     private static List<String> names(Path folder, String after, int max) throws IOException {
         TreeSet<String> names = new TreeSet<>();
         visit(

@@ -21,7 +21,10 @@ final class FolderQuota {
 
     private final Path folder;
 
-    /** It ignores deletions, so the folder is measured again before a refusal. Guarded by this. */
+    /**
+     * The folder's size. It ignores deletions, so the folder is measured again before a refusal.
+     * Guarded by this.
+     */
     private long bytes = UNKNOWN;
 
     FolderQuota(Path folder) {

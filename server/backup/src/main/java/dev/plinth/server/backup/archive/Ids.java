@@ -8,7 +8,10 @@ import java.util.Locale;
 import java.util.random.RandomGenerator;
 import java.util.regex.Pattern;
 
-/** Names of segments and copies: the time of their beginning, and a random number. */
+/**
+ * Makes and checks the names of a backup's segments and copies: the time of their beginning, and a
+ * random number.
+ */
 public final class Ids {
     /** Matches an ID. */
     static final String ID = "\\d{8}T\\d{6}Z-[0-9a-f]{8}";

@@ -6,8 +6,9 @@ import java.security.GeneralSecurityException;
 import java.util.ServiceLoader;
 
 /**
- * What a backup takes from other libraries. The module {@code server/backup-libraries} implements
- * this. Its jars are on no class path, so they cost nothing without a backup. Any thread.
+ * The compression, encryption and S3 client that a backup takes from third-party libraries. The
+ * module {@code server/backup-libraries} implements this. Its jars are on no class path, so they
+ * cost nothing without a backup. Any thread.
  */
 public interface Libraries {
     /** Authenticated encryption with one key. */

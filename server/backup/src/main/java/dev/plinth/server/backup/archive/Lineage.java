@@ -6,9 +6,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.random.RandomGenerator;
 
 /**
- * Says which groups are one keyspace. A restore gives a keyspace a new cluster ID, but keeps the
- * lower half of the old one. A keyspace that only takes the name of a deleted one shares nothing
- * with it. So the labels of a backup show whose data each history has, without the catalog.
+ * Derives and compares cluster IDs, so that a keyspace can be recognized across restores. A restore
+ * gives a keyspace a new cluster ID, but keeps the lower half of the old one. A keyspace that only
+ * takes the name of a deleted one shares nothing with it. So the labels of a backup show whose data
+ * each history has, without the catalog.
  */
 public final class Lineage {
     private static final long KEPT = 0xffff_ffffL;
@@ -21,8 +22,8 @@ public final class Lineage {
     }
 
     /**
-     * The same for members that cannot talk to each other yet. They get the same ID if they start
-     * from the same content.
+     * The cluster ID of a replacing group whose members cannot talk to each other yet. They get the
+     * same ID if they start from the same content.
      *
      * @param content says what the new group begins with
      */
@@ -32,6 +33,7 @@ public final class Lineage {
         return clusterId ^ (change << Integer.SIZE);
     }
 
+    /** Whether two cluster IDs belong to the same keyspace, before or after any restores. */
     public static boolean isSame(long clusterId, long otherId) {
         return ((clusterId ^ otherId) & KEPT) == 0;
     }

@@ -4,7 +4,10 @@ import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The objects of a folder in the order of their names, with one page of them in memory. */
+/**
+ * Iterates over the objects in a target's folder in the order of their names, with one page of them
+ * in memory.
+ */
 final class Listing {
     /** One request in S3. Most readers need no more. */
     private static final int FIRST_PAGE = 1000;

@@ -7,7 +7,7 @@ import java.util.HexFormat;
 import java.util.Locale;
 
 /**
- * The state of a cluster after one entry of its log.
+ * Names the state of a cluster after one entry of its log, for the backup.
  *
  * @param checksum CRC-32C of the entry's data. That contains the ID of a request, so it tells apart
  *     clusters that have reached the same index in different ways

@@ -9,8 +9,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The content of objects. A part of a copy is a series of rows. A delta is a series of entries,
- * each with the rows that it has written to the database. Numbers are big-endian.
+ * Encodes and decodes the content of a backup's objects. A part of a copy is a series of rows. A
+ * delta is a series of entries, each with the rows that it has written to the database. Numbers are
+ * big-endian.
  *
  * <pre>
  *   entry   size of all of it (4)  index (8)  checksum (4)  revision (8)  time (8)  rows

@@ -7,9 +7,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides where the key for S3 comes from. Only the parameter {@code credentials} chooses a
- * service. Platforms set the variables of these services on their own, and a member must not take
- * on a role that nobody meant it to have.
+ * Decides where the access key for a backup in S3 comes from: the environment, a file, or one of
+ * AWS's credential services. Only the parameter {@code credentials} chooses a service. Platforms
+ * set the variables of these services on their own, and a member must not take on a role that
+ * nobody meant it to have.
  */
 final class S3CredentialsChoice {
     private static final String METADATA_SERVICE = "http://169.254.169.254";

@@ -8,8 +8,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The address of a server or a bucket. This is no {@link java.net.URI}, which finds no host in the
- * names with underscores that containers often have.
+ * The address of an S3 server or bucket. This is no {@link java.net.URI}, which finds no host in
+ * the names with underscores that containers often have.
  *
  * @param host an IPv6 address has its brackets
  * @param port -1 for the usual one of the scheme

@@ -66,7 +66,10 @@ final class S3Settings {
         return S3Endpoint.parse(PARAMETERS.contains(name) ? "the " + name : name, value(name));
     }
 
-    /** Secrets that were made from files often end with a newline. */
+    /**
+     * Returns a parameter or variable without surrounding white space. Secrets that were made from
+     * files often end with a newline.
+     */
     private String value(String name) {
         return (PARAMETERS.contains(name) ? parameters : environment)
                 .getOrDefault(name, "")

@@ -6,8 +6,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A folder with copies and changes that all come from one log. It asks the target for each fact
- * once, when that is first needed. One thread.
+ * A folder in a backup's target, with full copies and changes that all come from one cluster's log.
+ * It asks the target for each fact once, when that is first needed. One thread.
  */
 public final class Segment {
     /** The order of creation. Release 0.3 wrote no labels, so its segments go by their names. */

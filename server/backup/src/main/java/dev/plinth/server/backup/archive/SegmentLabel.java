@@ -7,8 +7,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Says whose a segment is, and what it follows. It is never encrypted, so that a member or a tool
- * without the key can still tell what there is.
+ * The object that says which cluster has written a segment of the backup, and which segment it
+ * continues. It is never encrypted, so that a member or a tool without the key can still tell what
+ * there is.
  *
  * @param history the name of the history: that of its first segment
  * @param cluster the cluster's ID in hexadecimal

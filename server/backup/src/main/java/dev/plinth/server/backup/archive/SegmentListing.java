@@ -8,8 +8,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One look at the segments of a target, and at how they are related. It remembers what it has read,
- * so a later look needs a new catalog. One thread.
+ * Lists the segments of a backup's target, and works out which of them form a history. It remembers
+ * what it has read, so seeing later changes needs a new instance. One thread.
  */
 public final class SegmentListing {
     private final Archive archive;
@@ -71,7 +71,10 @@ public final class SegmentListing {
         return histories;
     }
 
-    /** A deposed leader may have added changes to a segment that its successor has in the next. */
+    /**
+     * Whether another segment of the same history has all that this one has. A deposed leader may
+     * have added changes to it that its successor has stored in the next segment.
+     */
     private boolean isRepeated(Segment segment, List<Segment> others) throws IOException {
         for (Segment other : others) {
             if (history(other).name().equals(history(segment).name())

@@ -44,7 +44,10 @@ public interface Target extends AutoCloseable {
     /** The names of the folders at the top, in order. */
     List<String> folders() throws IOException;
 
-    /** A folder as a target of its own. It shares the connections, and needs no closing. */
+    /**
+     * Returns a folder as a target of its own, for the backup of a keyspace. It shares the
+     * connections, and needs no closing.
+     */
     default Target within(String folder) {
         throw new UnsupportedOperationException("this target has no room for keyspaces");
     }

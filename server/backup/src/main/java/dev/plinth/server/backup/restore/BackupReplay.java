@@ -18,8 +18,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Passes on the rows that make up the state at a goal: those of the newest copy before it, and then
- * the changes. If that copy is damaged, an older one and more changes lead to the same state.
+ * Reads a history of a backup for a restore. It passes on the database rows that make up the state
+ * at a {@link RestoreGoal}: those of the newest full copy before the goal, and then the changes. If
+ * that copy is damaged, an older one and more changes lead to the same state.
  */
 public final class BackupReplay {
     /** Receives the rows. */
@@ -37,10 +38,10 @@ public final class BackupReplay {
 
     /** Shows how the work goes. */
     public interface Observer {
-        /** So many objects are read. */
+        /** Reports how many of the objects have been read. */
         void progress(long done, long total);
 
-        /** Something is wrong, but there may be a way around it. */
+        /** Reports that something is wrong, but there may be a way around it. */
         void warn(String problem);
     }
 
@@ -50,7 +51,7 @@ public final class BackupReplay {
     private final Receiver receiver;
     private final Observer observer;
 
-    // Of the current attempt.
+    // The state of the current attempt, which begins with one copy.
     private long done;
     private long total;
     private @Nullable Moment beyondGoal;
@@ -99,7 +100,10 @@ public final class BackupReplay {
                         .formatted(history.name(), goal));
     }
 
-    /** Returns null if the copy is of no use. */
+    /**
+     * Replays a copy and the changes after it, and returns the moment reached; null if the copy is
+     * of no use.
+     */
     private @Nullable Moment replay(Copy copy) throws IOException {
         List<Link> links = links(copy.start(), copy.ready());
         done = 0;
@@ -211,7 +215,7 @@ public final class BackupReplay {
         return at;
     }
 
-    /** A clock that was set back has shown the time of the goal twice. */
+    /** Fails if the time of the goal occurs twice in the history, because a clock was set back. */
     private void requireOneSuchTime(Moment first) throws IOException {
         Moment beyond = goal.includes(first) ? null : first;
         BackupHistory.Links links = history.links(first.index());
@@ -224,6 +228,9 @@ public final class BackupReplay {
         }
     }
 
+    /**
+     * Fails if an entry after {@code beyond}, which is past the goal, has a time before the goal.
+     */
     private void requireNoReturn(Moment beyond, Moment later) throws IOException {
         if (goal.millis() != RestoreGoal.ANY
                 && later.index() > beyond.index()
@@ -234,7 +241,10 @@ public final class BackupReplay {
         }
     }
 
-    /** What a member applies again after a crash gets the time of the restart. */
+    /**
+     * Warns if later revisions may also be from before the goal's time. The entries that a member
+     * applies again after a crash get the time of the restart.
+     */
     private void warnOfLateTimes(Moment reached) throws IOException {
         if (goal.millis() == RestoreGoal.ANY || beyondGoal == null) {
             return;

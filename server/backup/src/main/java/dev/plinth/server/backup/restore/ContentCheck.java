@@ -16,14 +16,15 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What reading all objects of a history has shown. An object that was gone by then is not in here:
- * it may have expired or been merged, and {@link HistorySummary} finds out whether it is missing.
+ * The result of reading all objects of a backup's history: which are damaged, and which need
+ * another key. An object that was gone by then is not in here: it may have expired or been merged,
+ * and {@link HistorySummary} finds out whether it is missing.
  *
  * @param damaged what is wrong, by the object's name
  * @param locked the same for objects that have the right checksum but need another key
  */
 public record ContentCheck(Map<String, String> damaged, Map<String, String> locked) {
-    /** In place of a check. */
+    /** The result to use if the objects were not read. */
     public static final ContentCheck NONE = new ContentCheck(Map.of(), Map.of());
 
     /** Reads every part and delta that a restore may need. */

@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The periods that deltas cover without a gap. It needs memory only for each gap. */
+/**
+ * Collects the periods of a backup's history that its deltas cover without a gap. It needs memory
+ * only for each gap.
+ */
 final class Coverage {
     /** The changes after one moment, up to another. */
     record Period(Moment after, Moment last) {}
@@ -29,7 +32,7 @@ final class Coverage {
         periods.put(after.index(), new Period(after, last));
     }
 
-    /** The last moment that the deltas lead to. */
+    /** Returns the last moment that the deltas lead to from this one, without a gap. */
     Moment reach(Moment from) {
         Map.Entry<Long, Period> around = periods.floorEntry(from.index());
         return around == null || around.getValue().last().index() <= from.index()

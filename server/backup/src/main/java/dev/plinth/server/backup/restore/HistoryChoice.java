@@ -17,8 +17,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the history with a goal. It never guesses between clusters, and never takes an older state
- * for one that the backup lacks.
+ * Chooses the history of a backup from which to restore a {@link RestoreGoal}. A target can have
+ * several histories, of one cluster or of several. This class fails rather than guess between
+ * clusters, or take an older state in place of one that the backup lacks.
  */
 public final class HistoryChoice {
     /**
@@ -64,7 +65,7 @@ public final class HistoryChoice {
     private boolean mayBeIdle;
 
     /**
-     * Looks at a target.
+     * Lists the histories of a target.
      *
      * @throws IOException if it has no history
      */
@@ -186,7 +187,10 @@ public final class HistoryChoice {
         return chosen;
     }
 
-    /** Each segment of a keyspace has had a label, so one without it may continue the history. */
+    /**
+     * Fails if a segment without a label has later changes. Each segment of a keyspace has had a
+     * label, so such a segment has lost it, and may continue the chosen history.
+     */
     private void requireNoUnlabelledAfter(Extent chosen) throws IOException {
         for (Extent other : unlabelled) {
             if (other.last().millis() > chosen.last().millis()) {
@@ -227,7 +231,10 @@ public final class HistoryChoice {
         return last;
     }
 
-    /** The histories that no other one has succeeded. Each may be the present of some cluster. */
+    /**
+     * Returns the histories that no later history has followed. Each may have the current state of
+     * some cluster.
+     */
     public List<Extent> open(List<Extent> offered) throws IOException {
         List<Extent> open = new ArrayList<>();
         for (Extent each : offered) {
@@ -285,6 +292,7 @@ public final class HistoryChoice {
         return extent.last();
     }
 
+    /** Chooses the history for a goal with a revision or a time. */
     private Extent past(List<Extent> offered, RestoreGoal goal, Consumer<String> warnings)
             throws IOException {
         List<Extent> found = new ArrayList<>();
@@ -299,7 +307,8 @@ public final class HistoryChoice {
             return idle;
         }
         if (found.isEmpty()) {
-            // Whoever notes the time after a write has a time just after that write's own.
+            // Allow a time just after the end. A user who notes the time after the last write gets
+            // a slightly later time than that write has.
             for (Extent each : open) {
                 if (each.beginsBefore(goal)
                         && goal.millis() <= each.last().millis() + RestoreGoal.SKEW_MILLIS) {
@@ -339,7 +348,10 @@ public final class HistoryChoice {
         return chosen;
     }
 
-    /** The history that was the present at a time after its end; null if there is none. */
+    /**
+     * Returns the history that was the current one at the goal's time, although it ends earlier
+     * because the keyspace was idle; null if there is none.
+     */
     private @Nullable Extent idleAt(List<Extent> offered, RestoreGoal goal) throws IOException {
         Extent present = null;
         for (Extent each : offered) {

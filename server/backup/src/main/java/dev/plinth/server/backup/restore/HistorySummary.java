@@ -16,7 +16,8 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * What a history can restore.
+ * Says which periods of a backup's history can be restored, and which objects are missing or
+ * damaged.
  *
  * @param spans the periods in which every moment can be restored, oldest first
  * @param problems missing and damaged objects that a restore may need
@@ -29,13 +30,14 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
     public record Span(Moment first, Moment last, int copies) {}
 
     /**
-     * Judges a history by the names of its objects.
+     * Makes the summary from the names of a history's objects.
      *
      * @param check what reading the objects has shown; {@link ContentCheck#NONE} if they were not
      */
     public static HistorySummary of(Archive archive, BackupHistory history, ContentCheck check)
             throws IOException {
-        // A member may be deleting what has expired. Only what two looks find is really missing.
+        // A member may be deleting what has expired. An object only counts as missing if two
+        // listings in a row lack it.
         HistorySummary survey = look(archive, history, check);
         for (int looks = 1; looks < LOOKS_MAX && !survey.problems().isEmpty(); looks++) {
             HistorySummary before = survey;
@@ -51,7 +53,8 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
             throws IOException {
         SegmentListing catalog = new SegmentListing(archive);
         BackupHistory history = catalog.history(catalog.segment(seen.last().name()));
-        // In this order, because a member may be writing: a copy's object comes after its content.
+        // The copies are listed first, because a member may be writing: it stores the object that
+        // completes a copy after the copy's content.
         List<Copy> copies = history.copies();
         List<String> problems = new ArrayList<>();
         Set<String> stored = new HashSet<>();

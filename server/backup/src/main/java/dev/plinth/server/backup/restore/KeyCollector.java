@@ -14,7 +14,10 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps the newest pairs of a replay that have one key or prefix, and nothing else. */
+/**
+ * Collects the values of one key, or of all keys with a prefix, from a {@link BackupReplay}. It
+ * keeps only the newest version of each, so keys can be read from a backup without a full restore.
+ */
 public final class KeyCollector implements BackupReplay.Receiver {
     private final MemorySegment wanted;
     private final boolean isPrefix;

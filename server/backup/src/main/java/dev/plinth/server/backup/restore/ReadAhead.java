@@ -11,7 +11,10 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 
-/** Reads objects in order, and a few of them in advance, so that the delays of a target overlap. */
+/**
+ * Reads the objects of a backup in order, and a few of them in advance, so that the delays of a
+ * target overlap.
+ */
 final class ReadAhead {
     private static final int WINDOW = 4;
 
