@@ -17,8 +17,8 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Identifies the client that makes a call. Every call to the cluster on behalf of this client
- * carries the same identity.
+ * Identifies the client that makes a call to the gRPC proxy. Every call to the cluster on behalf of
+ * this client carries the same identity.
  *
  * @param token the user's token; may be empty
  * @param requiresLeader whether a stream ends when the member loses its leader

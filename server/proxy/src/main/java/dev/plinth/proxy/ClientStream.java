@@ -12,7 +12,10 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** A client's stream of watches. Call this with the lock of {@link WatchProxy}. */
+/**
+ * One client's watch stream to the gRPC proxy, with its watches, its flow control and its pending
+ * progress request. Call its methods only with the lock of {@link WatchProxy}.
+ */
 final class ClientStream {
     /** With this many unanswered requests, the proxy stops reading further ones. */
     private static final int PENDING_MAX = 256;

@@ -7,8 +7,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A client's watch. It keeps its own position, so it can move from one watch of the cluster to
- * another. Call this with the lock of {@link WatchProxy}.
+ * One watch of a client of the gRPC proxy. It keeps its own position, so it can move from one
+ * {@link SharedWatch} to another. Call its methods only with the lock of {@link WatchProxy}.
  */
 final class ClientWatch {
     private final ClientStream stream;
@@ -67,6 +67,7 @@ final class ClientWatch {
         isAbandoned = true;
     }
 
+    /** Tells the client that its watch is created. */
     void announce(WatchResponse response) {
         isAnnounced = true;
         if (next == 0) {
@@ -96,12 +97,15 @@ final class ClientWatch {
         stream.send(changed.build());
     }
 
-    /** There are no more events before this revision. */
+    /** Notes that no more events will come before this revision. */
     void advance(long newNext) {
         next = Math.max(next, newNext);
     }
 
-    /** There were no events up to the header's revision. The client hears this if it wants to. */
+    /**
+     * Notes that there were no events up to the header's revision, and tells the client if it has
+     * asked for progress notifications.
+     */
     void deliverProgress(WatchResponse response) {
         if (response.getHeader().getRevision() + 1 < next) {
             return;

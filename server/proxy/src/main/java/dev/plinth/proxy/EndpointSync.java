@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
 record EndpointSync(EtcdClient cluster, Log log) {
     private static final long LIST_SECONDS = 5;
 
-    /** Ends only by an interrupt. */
+    /** Updates the servers after each pause, until the thread is interrupted. */
     void repeat(long pauseNanos) throws InterruptedException {
         while (true) {
             TimeUnit.NANOSECONDS.sleep(pauseNanos);

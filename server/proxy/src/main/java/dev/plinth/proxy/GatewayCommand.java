@@ -19,7 +19,10 @@ import java.util.random.RandomGenerator;
 
 /** The command {@code etcd gateway start}: forwards TCP connections to the servers of a cluster. */
 final class GatewayCommand {
-    /** Without it, the kernel waits two minutes for a host that drops packets. */
+    /**
+     * The timeout for connecting to a server. Without it, the kernel waits two minutes for a host
+     * that drops packets.
+     */
     private static final Duration DIAL_TIMEOUT = Duration.ofSeconds(5);
 
     /** The pause that {@code --retry-delay=0} stands for, as in etcd. */

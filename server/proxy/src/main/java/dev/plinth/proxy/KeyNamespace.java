@@ -22,8 +22,10 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.key.KeyBytes;
 
 /**
- * Translates keys between clients and the cluster. With a prefix, clients only see the keys below
- * it, without the prefix. Without one, all messages stay unchanged. Thread-safe.
+ * Implements the gRPC proxy's {@code --namespace}: the methods {@code in} translate the keys of
+ * requests for the cluster, and the methods {@code out} those of responses for the clients. With a
+ * prefix, clients only see the keys below it, without the prefix. Without one, all messages stay
+ * unchanged. Thread-safe.
  */
 final class KeyNamespace {
     private final ByteString prefix;

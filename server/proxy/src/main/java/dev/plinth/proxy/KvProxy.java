@@ -27,8 +27,8 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Handles reads and writes of keys. The cache responds to serializable reads if it can, and the
- * cluster responds to everything else.
+ * The gRPC proxy's KV service, which handles reads and writes of keys. The cache responds to
+ * serializable reads if it can, and the cluster responds to everything else.
  */
 final class KvProxy extends KVGrpc.KVImplBase {
     private final Channel cluster;

@@ -9,10 +9,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * Reads the metrics of one member. As in etcd it stays the same one, so that counters do not jump,
- * but only while the proxy uses it.
+ * Reads the metrics of one member, for the gRPC proxy's page {@code /metrics}. As in etcd, it keeps
+ * asking the same member, so that counters do not jump. The member only changes when the proxy's
+ * list of servers does.
  *
- * @param choice any number that is not negative
+ * @param choice selects the member; any number that is not negative
  */
 record MemberMetricsReader(EtcdClient cluster, int choice) {
     private static final int TIMEOUT_MILLIS = 10_000;

@@ -74,7 +74,10 @@ record MessageLog(Log log) implements ServerInterceptor {
                         : "");
     }
 
-    /** Most methods pass their messages on as bytes. */
+    /**
+     * Returns a message as JSON. It may have to decode the message first, because most methods pass
+     * their messages on as bytes.
+     */
     private static String content(
             MethodDescriptor<?, ?> method, Object message, boolean isRequest) {
         if (AuthGrpc.SERVICE_NAME.equals(method.getServiceName())

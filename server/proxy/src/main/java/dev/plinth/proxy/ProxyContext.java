@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What the commands need from the process.
+ * What the commands {@code gateway} and {@code grpc-proxy} need from the process.
  *
  * @param log its log
  * @param words its command line, for the log
@@ -35,13 +35,16 @@ record ProxyContext(
         log.info("Running: ", "args", all);
     }
 
-    /** A failure whose message etcd prints on standard output. */
+    /**
+     * Prints a message on standard output, as etcd does for this kind of failure, and returns the
+     * exception to throw.
+     */
     ToolFailure refused(String message) {
         console.println(message);
         return ToolFailure.silent(ToolFailure.ERROR);
     }
 
-    /** A failure whose message etcd prints on standard error. */
+    /** Prints a message on standard error, and returns the exception to throw. */
     ToolFailure failed(String message) {
         console.error(message);
         return ToolFailure.silent(ToolFailure.ERROR);

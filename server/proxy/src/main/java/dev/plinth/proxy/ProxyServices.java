@@ -32,7 +32,10 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** All services of a member, as the proxy offers them. */
+/**
+ * Builds the gRPC services that the proxy offers in place of a member. It handles keys, watches and
+ * lease renewals itself, and relays most other methods unchanged.
+ */
 final class ProxyServices {
     /** The methods that do not change users or roles. */
     private static final Set<String> READING_AUTH =

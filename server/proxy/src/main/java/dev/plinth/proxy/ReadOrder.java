@@ -47,7 +47,7 @@ final class ReadOrder {
         };
     }
 
-    /** Such a transaction only reads, so it may be repeated. */
+    /** Whether a transaction has only serializable reads, so that it may be repeated. */
     private static boolean isSerializable(TxnRequest txn) {
         return txn.getSuccessCount() + txn.getFailureCount() > 0
                 && List.of(txn.getSuccessList(), txn.getFailureList()).stream()

@@ -3,7 +3,7 @@ package dev.plinth.proxy;
 import dev.plinth.server.boot.discovery.NameService;
 import dev.plinth.server.outbound.Endpoint;
 
-/** A server to which the proxy forwards connections. Thread-safe. */
+/** A server to which the TCP gateway forwards connections. Thread-safe. */
 final class Remote {
     private final NameService.Target target;
     private final String name;

@@ -6,10 +6,10 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the server for the next connection by the rules for SRV records (RFC 2782). Among the
- * active servers, only those with the lowest priority count. Each of them is chosen as often as its
- * weight says. Those without a weight take turns, and together get one connection in a hundred if
- * others have a weight. Thread-safe.
+ * Chooses the server for the TCP gateway's next connection by the rules for SRV records (RFC 2782).
+ * Among the active servers, only those with the lowest priority count. Each of them is chosen as
+ * often as its weight says. Those without a weight take turns, and together get one connection in a
+ * hundred if others have a weight. Thread-safe.
  */
 final class RemoteChoice {
     /** The servers without a weight together get one of so many connections. */

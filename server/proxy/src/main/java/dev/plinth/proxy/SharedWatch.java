@@ -7,8 +7,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A watch of the cluster, and the clients' watches that get their events from it. Call this with
- * the lock of {@link WatchProxy}.
+ * A watch that the gRPC proxy has opened at the cluster, and the clients' watches that get their
+ * events from it. Call its methods only with the lock of {@link WatchProxy}.
  */
 final class SharedWatch {
     private final WatchCreateRequest interest;

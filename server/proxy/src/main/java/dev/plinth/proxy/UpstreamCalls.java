@@ -40,8 +40,8 @@ record UpstreamCalls(int sendBytesMax) implements ClientInterceptor {
     }
 
     /**
-     * gRPC has such a limit too. But if a message breaks it while its call waits for a connection,
-     * the whole channel fails for good.
+     * A call that refuses requests above a size. gRPC has such a limit too. But if a message breaks
+     * it while its call waits for a connection, the whole channel fails for good.
      */
     private static final class Limited<Q, A> extends SimpleForwardingClientCall<Q, A> {
         private final int bytesMax;
@@ -93,7 +93,10 @@ record UpstreamCalls(int sendBytesMax) implements ClientInterceptor {
         }
     }
 
-    /** gRPC may report a refused message as the cause of a cancellation. */
+    /**
+     * Gives the error for a response that is too large the text of Go's gRPC. gRPC may report a
+     * refused message as the cause of a cancellation.
+     */
     private static Status inGosWords(Status status) {
         Status inner = status.getCause() == null ? status : Status.fromThrowable(status.getCause());
         if (inner.getCode() != Status.Code.RESOURCE_EXHAUSTED) {

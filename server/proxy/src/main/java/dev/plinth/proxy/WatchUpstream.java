@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  * A stream of watches from the proxy to the cluster. It carries all watches of one caller, or a
  * single watch of a slow client, which is only read as fast as the client accepts events.
  *
- * <p>Call this with the lock of {@link WatchProxy}. The callbacks of {@link Owner} come without it.
+ * <p>Call its methods only with the lock of {@link WatchProxy}. The callbacks of {@link Owner} come
+ * without it.
  */
 final class WatchUpstream {
     /** Receives the cluster's responses, on a thread of the connection. */
