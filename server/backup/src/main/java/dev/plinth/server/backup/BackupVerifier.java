@@ -96,10 +96,10 @@ final class BackupVerifier {
      * another check.
      */
     private boolean check(Journal.Place uploaded) throws IOException {
-        SegmentListing catalog = new SegmentListing(archive);
-        Segment own = catalog.segment(session.segment);
+        SegmentListing listing = new SegmentListing(archive);
+        Segment own = listing.segment(session.segment);
         session.requireLabel(own.label());
-        BackupHistory history = catalog.history(own);
+        BackupHistory history = listing.history(own);
         WriterSession.Proof proof = prove(history, uploaded.moment());
         Copy copy = proof.copy();
         if (copy != null && !isHandoverRead && handover != null && !isReadable(handover.name())) {

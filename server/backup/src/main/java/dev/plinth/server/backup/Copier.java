@@ -226,8 +226,8 @@ final class Copier {
 
     /** Returns a job that continues an earlier leader's unfinished copy; null if there is none. */
     private @Nullable Job resume(Backend database) throws IOException {
-        SegmentListing catalog = new SegmentListing(archive);
-        BackupHistory history = catalog.history(catalog.segment(session.segment));
+        SegmentListing listing = new SegmentListing(archive);
+        BackupHistory history = listing.history(listing.segment(session.segment));
         CopyDraft left = newestDraft(history);
         if (left == null
                 || !session.hasOwnKeySince(history, left.start())

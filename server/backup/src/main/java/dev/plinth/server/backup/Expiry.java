@@ -54,7 +54,7 @@ final class Expiry {
     private final WriterSession session;
     private final Archive archive;
     private final BackupContext context;
-    private final SegmentListing catalog;
+    private final SegmentListing listing;
     private final long nowMillis;
     private final long retentionStartMillis;
     private final long abandonedMillis;
@@ -63,7 +63,7 @@ final class Expiry {
         this.session = session;
         this.archive = archive;
         this.context = context;
-        this.catalog = new SegmentListing(archive);
+        this.listing = new SegmentListing(archive);
         this.nowMillis = context.clock().wallMillis();
         this.retentionStartMillis = nowMillis - context.schedule().retentionMillis();
         this.abandonedMillis = nowMillis - context.pace().beatsMillis(ABANDONED_BEATS);
@@ -76,7 +76,7 @@ final class Expiry {
      * @param running the copy in progress
      */
     List<Names> plan(@Nullable Copy proven, @Nullable CopyDraft running) throws IOException {
-        Segment own = catalog.segment(session.segment);
+        Segment own = listing.segment(session.segment);
         session.requireLabel(own.label());
         List<Segment> managed = managedSegments(own);
         Set<Copy> kept = copiesToKeep(managed, own);
@@ -100,7 +100,7 @@ final class Expiry {
                             .info(
                                     "a full copy has expired",
                                     "history",
-                                    catalog.history(segment).name(),
+                                    listing.history(segment).name(),
                                     "copy",
                                     copy.last().id());
                 }
@@ -129,21 +129,21 @@ final class Expiry {
     private List<Segment> managedSegments(Segment own) throws IOException {
         List<Segment> past = new ArrayList<>(List.of(own));
         for (int i = 0; i < past.size(); i++) {
-            for (Segment other : catalog.segments()) {
+            for (Segment other : listing.segments()) {
                 if (!past.contains(other) && isPast(other, past.get(i))) {
                     past.add(other);
                 }
             }
         }
         Map<String, Long> lastSigns = new HashMap<>();
-        for (Segment segment : catalog.segments()) {
-            lastSigns.merge(catalog.history(segment).name(), endMillis(segment), Math::max);
+        for (Segment segment : listing.segments()) {
+            lastSigns.merge(listing.history(segment).name(), endMillis(segment), Math::max);
         }
         long forgottenMillis = Math.min(retentionStartMillis, nowMillis - FOREIGN_MILLIS);
         List<Segment> managed = new ArrayList<>();
         Set<Segment> shared = new HashSet<>();
-        for (Segment segment : catalog.segments()) {
-            BackupHistory history = catalog.history(segment);
+        for (Segment segment : listing.segments()) {
+            BackupHistory history = listing.history(segment);
             if (past.contains(segment)
                     || segment.label() == null
                     || lastSigns.getOrDefault(history.name(), nowMillis) < forgottenMillis) {
@@ -167,8 +167,8 @@ final class Expiry {
         if (label == null || !label.seen().containsKey(earlier.name())) {
             return false;
         }
-        if (!catalog.succeeds(later, earlier)) {
-            return catalog.overtakes(catalog.segment(session.segment), earlier);
+        if (!listing.succeeds(later, earlier)) {
+            return listing.overtakes(listing.segment(session.segment), earlier);
         }
         return earlier.endIndex() <= label.own().index()
                 || endMillis(earlier) < nowMillis - context.pace().beatsMillis(SILENT_BEATS);
@@ -185,7 +185,7 @@ final class Expiry {
         for (Segment segment : managed) {
             all.addAll(segment.copies());
             if (segment.equals(own) || endMillis(segment) > retentionStartMillis) {
-                kept.addAll(coveringRetention(catalog.history(segment).copies()));
+                kept.addAll(coveringRetention(listing.history(segment).copies()));
             }
         }
         kept.addAll(coveringRetention(all));
@@ -215,7 +215,7 @@ final class Expiry {
             throws IOException {
         Map<String, Long> needed = new HashMap<>();
         for (Segment segment : managed) {
-            BackupHistory history = catalog.history(segment);
+            BackupHistory history = listing.history(segment);
             long afterIndex =
                     history.copies().stream()
                             .filter(kept::contains)

@@ -94,7 +94,7 @@ final class SnapshotCheck {
         require((long) indexBytes, indexBytesMax, "keys and revisions");
     }
 
-    private void visit(ReadTransaction read, SchemaBucket name, Consumer<Cursor> clientInfo) {
+    private void visit(ReadTransaction read, SchemaBucket name, Consumer<Cursor> visitor) {
         Bucket bucket = read.root().bucket(name.nameBytes());
         if (bucket == null) {
             return;
@@ -104,7 +104,7 @@ final class SnapshotCheck {
             if (cursor.isBucket()) {
                 throw new IllegalArgumentException("one of its buckets contains a bucket");
             }
-            clientInfo.accept(cursor);
+            visitor.accept(cursor);
             // The check itself keeps the names of the roles.
             requireSettings(auth.bytes());
         }

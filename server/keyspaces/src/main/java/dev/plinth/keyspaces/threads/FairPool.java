@@ -65,7 +65,7 @@ final class FairPool implements AutoCloseable {
     private final TreeSet<Share> ready =
             new TreeSet<>(
                     Comparator.<Share>comparingLong(share -> share.usedNanos)
-                            .thenComparingLong(share -> share.ticket));
+                            .thenComparingLong(share -> share.arrival));
 
     private final List<Worker> busy = new ArrayList<>();
 
@@ -77,7 +77,7 @@ final class FairPool implements AutoCloseable {
      */
     private long floorNanos;
 
-    private long tickets;
+    private long arrivals;
     private long crowdedUntilNanos;
     private boolean isCheckPlanned;
     private boolean isClosed;
@@ -100,7 +100,7 @@ final class FairPool implements AutoCloseable {
         private long lastTaskNanos;
 
         /** When it became ready, which orders shares with equal times; 0 while it is not ready. */
-        private long ticket;
+        private long arrival;
 
         private int running;
         private boolean isCancelled;
@@ -182,17 +182,17 @@ final class FairPool implements AutoCloseable {
 
         /** Adds this share to the ready ones, if it has a task and may start it. */
         private void enter() {
-            if (ticket == 0 && !tasks.isEmpty() && running < runningMax) {
+            if (arrival == 0 && !tasks.isEmpty() && running < runningMax) {
                 usedNanos = Math.max(usedNanos, floorNanos);
-                ticket = ++tickets;
+                arrival = ++arrivals;
                 ready.add(this);
             }
         }
 
         private void leave() {
-            if (ticket != 0) {
+            if (arrival != 0) {
                 ready.remove(this);
-                ticket = 0;
+                arrival = 0;
             }
         }
     }

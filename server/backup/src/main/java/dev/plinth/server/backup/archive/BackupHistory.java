@@ -76,12 +76,12 @@ public final class BackupHistory {
         }
     }
 
-    private final SegmentListing catalog;
+    private final SegmentListing listing;
     private final Archive archive;
     private final Segment last;
 
-    BackupHistory(SegmentListing catalog, Archive archive, Segment last) {
-        this.catalog = catalog;
+    BackupHistory(SegmentListing listing, Archive archive, Segment last) {
+        this.listing = listing;
         this.archive = archive;
         this.last = last;
     }
@@ -126,7 +126,7 @@ public final class BackupHistory {
                 || found.stream().anyMatch(each -> each.segment().name().equals(parent))) {
             return false;
         }
-        found.addFirst(new Stretch(catalog.segment(parent), label.start()));
+        found.addFirst(new Stretch(listing.segment(parent), label.start()));
         return true;
     }
 

@@ -55,7 +55,7 @@ public final class HistoryChoice {
         }
     }
 
-    private final SegmentListing catalog;
+    private final SegmentListing listing;
     private final List<Extent> all = new ArrayList<>();
 
     /** Histories in a keyspace's folder that do not say whose they are. */
@@ -70,8 +70,8 @@ public final class HistoryChoice {
      * @throws IOException if it has no history
      */
     public HistoryChoice(Archive archive) throws IOException {
-        catalog = new SegmentListing(archive);
-        List<BackupHistory> histories = catalog.histories();
+        listing = new SegmentListing(archive);
+        List<BackupHistory> histories = listing.histories();
         if (histories.isEmpty()) {
             throw new IOException("there is no backup at this URL");
         }
@@ -247,8 +247,8 @@ public final class HistoryChoice {
 
     private boolean isPast(Extent extent) throws IOException {
         Segment last = extent.history().last();
-        for (Segment other : catalog.segments()) {
-            if (catalog.succeeds(other, last)) {
+        for (Segment other : listing.segments()) {
+            if (listing.succeeds(other, last)) {
                 return true;
             }
         }
@@ -265,7 +265,7 @@ public final class HistoryChoice {
             }
             boolean isUnlabelled = other.cluster().isEmpty() || extent.cluster().isEmpty();
             if ((isUnlabelled && continuesLog(other, extent))
-                    || catalog.overtakes(other.history().last(), last)) {
+                    || listing.overtakes(other.history().last(), last)) {
                 return true;
             }
         }
@@ -395,8 +395,8 @@ public final class HistoryChoice {
                         && Objects.requireNonNull(other.first()).revision() == goal.revision();
         return isHandover
                 || segmentAt(one, goal).equals(segmentAt(other, goal))
-                || catalog.overtakes(oneLast, otherLast)
-                || catalog.overtakes(otherLast, oneLast);
+                || listing.overtakes(oneLast, otherLast)
+                || listing.overtakes(otherLast, oneLast);
     }
 
     private static String segmentAt(Extent extent, RestoreGoal goal) throws IOException {

@@ -38,21 +38,21 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
             throws IOException {
         // A member may be deleting what has expired. An object only counts as missing if two
         // listings in a row lack it.
-        HistorySummary survey = look(archive, history, check);
-        for (int looks = 1; looks < LOOKS_MAX && !survey.problems().isEmpty(); looks++) {
-            HistorySummary before = survey;
-            survey = look(archive, history, check);
-            if (survey.problems().equals(before.problems())) {
+        HistorySummary summary = look(archive, history, check);
+        for (int looks = 1; looks < LOOKS_MAX && !summary.problems().isEmpty(); looks++) {
+            HistorySummary before = summary;
+            summary = look(archive, history, check);
+            if (summary.problems().equals(before.problems())) {
                 break;
             }
         }
-        return survey;
+        return summary;
     }
 
     private static HistorySummary look(Archive archive, BackupHistory seen, ContentCheck check)
             throws IOException {
-        SegmentListing catalog = new SegmentListing(archive);
-        BackupHistory history = catalog.history(catalog.segment(seen.last().name()));
+        SegmentListing listing = new SegmentListing(archive);
+        BackupHistory history = listing.history(listing.segment(seen.last().name()));
         // The copies are listed first, because a member may be writing: it stores the object that
         // completes a copy after the copy's content.
         List<Copy> copies = history.copies();
