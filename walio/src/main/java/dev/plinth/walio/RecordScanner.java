@@ -53,6 +53,10 @@ public final class RecordScanner implements AutoCloseable {
     private long nextOffset;
 
     private long offset;
+
+    /** Where the last parsed record ends, even if its crc was wrong. */
+    private long endOffset;
+
     private int type;
     private int crc;
     private long dataOffset;
@@ -149,9 +153,10 @@ public final class RecordScanner implements AutoCloseable {
         } catch (MalformedMessageException e) {
             throw failure(unlessTorn(WalException.Kind.MALFORMED, bodyBytes), e.reason());
         }
+        endOffset = bodyOffset + bodyBytes;
         checkCrc(bodyBytes);
         chainValue = chain.value();
-        nextOffset = bodyOffset + bodyBytes;
+        nextOffset = endOffset;
     }
 
     private String tooLong(long recordBytes, int padBytes, long limit) {
@@ -335,8 +340,7 @@ public final class RecordScanner implements AutoCloseable {
         if (type == Frame.TYPE_CRC) {
             chain.seed(crc);
         }
-        long recordBytes = Frame.recordBytes(window.get(WORD, nextOffset - windowStart));
-        nextOffset += Frame.WORD_BYTES + recordBytes + Frame.padding(recordBytes);
+        nextOffset = endOffset;
     }
 
     @Override

@@ -66,6 +66,40 @@ class DamagedPlacesTest {
         }
     }
 
+    /** Some of these records cross the end of the megabyte that the scanner reads at a time. */
+    @Test
+    void dumpGoesOnAfterAWrongCrcInALongSegment() throws IOException {
+        int entries = 30;
+        byte[] payload = new byte[100_000];
+        Arrays.fill(payload, (byte) 1);
+        WalOptions options = OPTIONS.withSegmentBytes(4 << 20).withBufferBytes(256 << 10);
+        Path segment = WAL.resolve("0000000000000000-0000000000000000.wal");
+        try (WriteAheadLog log =
+                WriteAheadLog.create(disk, new TestClock(), WAL, new byte[] {8, 1}, options)) {
+            for (int i = 1; i <= entries; i++) {
+                byte[] entry = TestRecords.entry(1, i, payload);
+                log.appendEntry(i, entry, 0, entry.length);
+                log.commit();
+            }
+        }
+        flip(segment, payload.length / 2, 2);
+
+        int skipped = 0;
+        try (DiskFile file = disk.open(segment, 0, OpenFlag.READ);
+                RecordScanner scanner = new RecordScanner(List.of(file))) {
+            for (boolean hasMore = true; hasMore; ) {
+                try {
+                    hasMore = scanner.next();
+                } catch (WalException e) {
+                    assertThat(e.kind()).isEqualTo(WalException.Kind.CRC_MISMATCH);
+                    scanner.skipMismatch();
+                    skipped++;
+                }
+            }
+        }
+        assertThat(skipped).isEqualTo(entries);
+    }
+
     /** The damaged length ends in the zeros behind the last record, or behind the file. */
     @ParameterizedTest
     @ValueSource(ints = {1, 3})
