@@ -104,7 +104,7 @@ final class BackupExtension implements MemberExtension {
         Consensus consensus = member.consensus();
         consensus.applyWith(journal.around(member.applier()));
         return new Backup.Member(
-                new MemberLeadership(consensus.member(), member.store()),
+                new MemberLeadership(consensus.member(), member.store(), member.alarms()),
                 member.backend(),
                 around.clock(),
                 random,

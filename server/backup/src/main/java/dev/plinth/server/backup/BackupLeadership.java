@@ -7,8 +7,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
 /**
- * What a backup needs from its member: whether it leads, and ways to wait until it has caught up.
- * Any thread.
+ * What a backup needs from its member: whether it leads, whether its keys can be trusted, and ways
+ * to wait until it has caught up. Any thread.
  */
 public interface BackupLeadership {
     /** Whether this member believes that it leads. */
@@ -19,6 +19,12 @@ public interface BackupLeadership {
 
     /** The cluster's ID, in hexadecimal. */
     String cluster();
+
+    /** Whether the store has the alarm CORRUPT, for any member. */
+    boolean hasCorruptAlarm();
+
+    /** Whether the alarm CORRUPT says that this member may have wrong keys. */
+    boolean isSuspect();
 
     /**
      * Sends an entry that changes nothing through the log. The result completes when this member

@@ -100,8 +100,9 @@ final class BackupMaintenance {
         if (duties == null && current != null) {
             duties = new Duties(current);
         }
-        boolean hasWorked =
-                duties != null && !duties.session.isLost && duties.doWork(isClockTrusted);
+        // A suspect's keys may have been wrong before the alarm, and so may the newest copies.
+        boolean mayExpire = isClockTrusted && !context.member().isSuspect();
+        boolean hasWorked = duties != null && !duties.session.isLost && duties.doWork(mayExpire);
         context.progress().copiedParts = duties == null ? -1 : duties.copier.parts();
         return hasWorked;
     }

@@ -20,8 +20,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes full copies of the database in the target, one part in each step. After a failure, it
- * repeats only that part. It also resumes a copy that an earlier leader has left unfinished. One
- * thread uses it, for one {@link WriterSession}.
+ * repeats only that part. It also resumes a copy that an earlier leader has left unfinished. It
+ * copies nothing while this member may have wrong keys. One thread uses it, for one {@link
+ * WriterSession}.
  */
 final class Copier {
     private static final class Job {
@@ -67,6 +68,9 @@ final class Copier {
 
     private @Nullable Job job;
     private boolean mayResume = true;
+
+    /** Whether a copy was refused. It stays due, because only a new start ends that failure. */
+    private boolean isRefused;
 
     /** Whether it has one of the places of {@link Backup.Shared#copies}, or waits for one. */
     private boolean hasPlace;
@@ -148,12 +152,23 @@ final class Copier {
     }
 
     private boolean step() throws IOException {
+        isWaiting = false;
+        if (context.member().hasCorruptAlarm()) {
+            // A draft does not say who has written its parts, and that may have been a suspect.
+            mayResume = false;
+        }
         Job running = job;
+        if (running == null && !isRefused && !isDue()) {
+            return false;
+        }
+        if (context.member().isSuspect()) {
+            isRefused = true;
+            job = null;
+            throw new IOException(
+                    "the alarm CORRUPT says that the leader may have wrong keys; copies go on"
+                            + " once it is disarmed, or a member leads that it does not suspect");
+        }
         if (running == null) {
-            isWaiting = false;
-            if (!isDue()) {
-                return false;
-            }
             isWaiting = !takePlace();
             return !isWaiting && start();
         }
@@ -201,6 +216,7 @@ final class Copier {
         }
         job = mayResume ? resume(database) : null;
         mayResume = false;
+        isRefused = false;
         if (job == null) {
             Moment start = now.moment();
             job =

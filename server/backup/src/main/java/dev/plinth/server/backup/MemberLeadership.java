@@ -1,11 +1,13 @@
 package dev.plinth.server.backup;
 
 import dev.plinth.api.etcdserverpb.AlarmRequest;
+import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.server.replication.member.EntryProposal;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.EntryWriter;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.result.ApplyResult;
@@ -14,7 +16,7 @@ import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 
 /** Implements {@link BackupLeadership} for a running member. */
-public record MemberLeadership(LocalMember member, KeyValueStore store)
+public record MemberLeadership(LocalMember member, KeyValueStore store, AlarmStore alarms)
         implements BackupLeadership {
     @Override
     public boolean leads() {
@@ -29,6 +31,16 @@ public record MemberLeadership(LocalMember member, KeyValueStore store)
     @Override
     public String cluster() {
         return MemberIds.text(member.clusterId());
+    }
+
+    @Override
+    public boolean hasCorruptAlarm() {
+        return alarms.isActive(AlarmType.CORRUPT);
+    }
+
+    @Override
+    public boolean isSuspect() {
+        return alarms.suspects(member.memberId());
     }
 
     /** The entry lists the alarms, which needs no permission and works during an alarm. */

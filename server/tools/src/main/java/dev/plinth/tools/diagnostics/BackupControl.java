@@ -78,6 +78,9 @@ public final class BackupControl {
     /** The reasons for waiting that were printed, so that each is printed only once. */
     private final Set<String> told = new LinkedHashSet<>();
 
+    /** What kept failing when {@code backup now} last asked the leader. */
+    private List<String> lastProblems = List.of();
+
     /**
      * Whether the command includes the keyspaces: the cluster has some, and {@code --keyspace} has
      * not chosen one store.
@@ -266,8 +269,11 @@ public final class BackupControl {
             }
             LockSupport.parkNanos(POLL_NANOS);
         } while (!end.isExpired());
-        throw ToolFailure.error(
-                "the backup has not finished within --timeout; see plinth ctl backup status");
+        StringBuilder error =
+                new StringBuilder(
+                        "the backup has not finished within --timeout; see plinth ctl backup status");
+        lastProblems.forEach(problem -> error.append("\n  ").append(Layout.safe(problem)));
+        throw ToolFailure.error(error.toString());
     }
 
     /**
@@ -285,7 +291,8 @@ public final class BackupControl {
             if (status.checkedIndex() >= index && (!isFull || status.copyIndex() >= index)) {
                 return status;
             }
-            status.problems().forEach(this::tell);
+            lastProblems = status.problems();
+            lastProblems.forEach(this::tell);
             if (status.copiedParts() >= PARTS_PER_LINE) {
                 tell(
                         "the full copy has "

@@ -146,6 +146,9 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
         final List<Member> members = new ArrayList<>();
         final List<Entry> entries = new ArrayList<>();
 
+        /** The members that the alarm CORRUPT names; all of them if it names member 0. */
+        final List<Member> suspects = new ArrayList<>();
+
         String id = "c1";
 
         /** Starts a member, which applies the log so far and announces itself. */
@@ -331,6 +334,16 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
         @Override
         public String cluster() {
             return cluster.id;
+        }
+
+        @Override
+        public boolean hasCorruptAlarm() {
+            return !cluster.suspects.isEmpty();
+        }
+
+        @Override
+        public boolean isSuspect() {
+            return cluster.suspects.contains(this);
         }
 
         @Override

@@ -141,6 +141,24 @@ class KeyspaceBackupTest {
     }
 
     @Test
+    void suspectLeavesItsPlaceToOthers_andCopiesSoonAfterTheAlarm() throws IOException {
+        Group shop = new Group("a");
+        int places = site.copies.availablePermits();
+        shop.cluster.suspects.add(shop.member);
+        long index = shop.member.backup.hurry(true);
+        pass(HOUR);
+
+        assertThat(shop.member.backup.status().copyIndex()).isLessThan(index);
+        assertThat(site.copies.availablePermits()).isEqualTo(places);
+
+        shop.cluster.suspects.clear();
+        pass(MINUTE);
+
+        assertThat(shop.member.backup.status().copyIndex()).isGreaterThanOrEqualTo(index);
+        assertThat(shop.member.backup.status().problems()).isEmpty();
+    }
+
+    @Test
     void idleKeyspaceCostsNoEntryAndFewRequests_andALossIsStillFound() throws IOException {
         Group shop = new Group("a");
         shop.put("1");

@@ -62,7 +62,8 @@ public final class SimulatedBackups {
             WholeMember member = slot.up();
             this.slot = slot;
             this.life = slot.life();
-            this.leadership = new MemberLeadership(member.member(), member.store());
+            this.leadership =
+                    new MemberLeadership(member.member(), member.store(), member.opened().alarms());
             Journal journal =
                     new Journal(
                             member::backend,
