@@ -7,7 +7,7 @@ import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Cursor;
 import dev.plinth.pagestore.Database;
-import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.Transaction;
 import dev.plinth.walio.io.Disk;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
@@ -24,8 +24,9 @@ public final class RevisionBump {
      */
     public static long apply(Disk disk, Path database, long seenRevision, long bump) {
         try (Database opened = Database.open(disk, database, StoppedReplicas.DATABASE)) {
-            long revision =
-                    Math.addExact(Math.max(opened.view(RevisionBump::latest), seenRevision), bump);
+            // An empty store is at revision 1.
+            long latest = Math.max(opened.view(RevisionBump::latest), 1);
+            long revision = Math.addExact(Math.max(latest, seenRevision), bump);
             byte[] key = RevisionKey.encode(revision, 0, false);
             opened.update(change -> {
                 change.createBucketIfMissing(SchemaBucket.KEY.nameBytes()).put(key, new byte[0]);
@@ -37,11 +38,12 @@ public final class RevisionBump {
         }
     }
 
-    private static long latest(ReadTransaction read) {
+    /** The last revision that a database has reached; 0 if nothing was ever written to it. */
+    public static long latest(Transaction read) {
         Bucket keys = read.bucket(SchemaBucket.KEY.nameBytes());
         Bucket meta = read.bucket(SchemaBucket.META.nameBytes());
         Cursor cursor = keys == null ? null : keys.cursor();
-        long latest = cursor != null && cursor.last() ? RevisionKey.mainOf(cursor.keyBytes()) : 1;
+        long latest = cursor != null && cursor.last() ? RevisionKey.mainOf(cursor.keyBytes()) : 0;
         // A compaction may have removed the last revisions.
         MemorySegment compacted =
                 meta == null ? null : meta.get(MetaKeys.scheduledCompactRevision());

@@ -12,7 +12,6 @@ import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.pagestore.Bucket;
-import dev.plinth.pagestore.Cursor;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.WriteTransaction;
 import dev.plinth.pagestore.error.DatabaseException;
@@ -29,6 +28,7 @@ import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.tools.backup.KeyspaceSource;
 import dev.plinth.tools.backup.MissingKeyspaces;
 import dev.plinth.tools.backup.RestoredAccess;
+import dev.plinth.tools.backup.RevisionBump;
 import dev.plinth.tools.backup.SnapshotArchive;
 import dev.plinth.walio.WalOptions;
 import java.io.IOException;
@@ -415,9 +415,7 @@ record SnapshotRestore(UtilContext context) {
      * revision.
      */
     private byte[] bump(WriteTransaction change, long bump) {
-        Bucket keys = change.createBucketIfMissing(SchemaBucket.KEY.nameBytes());
-        Cursor cursor = keys.cursor();
-        long latest = cursor.last() ? RevisionKey.mainOf(cursor.keyBytes()) : 0;
+        long latest = RevisionBump.latest(change);
         long bumped = Math.addExact(latest, bump);
         context.log()
                 .info(
@@ -429,7 +427,7 @@ record SnapshotRestore(UtilContext context) {
                         "new-latest-revision",
                         bumped);
         byte[] revision = RevisionKey.encode(bumped, 0, false);
-        keys.put(revision, EMPTY);
+        change.createBucketIfMissing(SchemaBucket.KEY.nameBytes()).put(revision, EMPTY);
         context.log().info("marking revision compacted", "revision", bumped);
         return revision;
     }

@@ -6,6 +6,7 @@ import dev.plinth.cli.Console;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.catalog.CatalogRows;
 import dev.plinth.keyspaces.catalog.StoredCatalog;
+import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.pagestore.Bucket;
@@ -104,6 +105,26 @@ class SnapshotRestoreTest {
         assertThat(errors()).contains("--bump-revision must be");
         assertThat(code).isEqualTo(ToolFailure.BAD_ARGUMENTS);
         assertThat(folder.resolve("data")).doesNotExist();
+    }
+
+    @Test
+    void bumpCountsFromTheCompactionIfThatHasRemovedTheLastRevisions() throws IOException {
+        try (Database database =
+                Database.open(new LinuxDisk(), folder.resolve("short.db"), Options.defaults())) {
+            database.update(change -> {
+                change.createBucket(SchemaBucket.KEY.nameBytes())
+                        .put(RevisionKey.encode(7, 0, false), new byte[0]);
+                change.createBucket(SchemaBucket.META.nameBytes())
+                        .put(MetaKeys.scheduledCompactRevision(), RevisionKey.encode(50, 0, false));
+            });
+        }
+
+        int code =
+                restore(
+                        "short.db --data-dir=data --skip-hash-check --mark-compacted --bump-revision=10");
+
+        assertThat(code).as(this::errors).isZero();
+        assertThat(errors()).contains("\"new-latest-revision\": 60}");
     }
 
     @ParameterizedTest
