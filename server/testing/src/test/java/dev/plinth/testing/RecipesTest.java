@@ -430,6 +430,8 @@ class RecipesTest {
         for (String other : List.of("0", "694d9", "urgent/00000/1")) {
             var _ = client.kv().put(Put.of(NAME.concat("/").concat(other), NAME));
         }
+        Bytes notUtf8 = Bytes.copyOf((byte) 0, (byte) 0xff);
+        var _ = client.kv().put(Put.of(NAME.concat("/").concat(notUtf8), NAME));
         assertThat(queue.poll()).isEmpty();
         queue.add(Bytes.of("late"), 7);
         queue.add(Bytes.of("first"));

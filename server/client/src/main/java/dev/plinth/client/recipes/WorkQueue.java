@@ -16,6 +16,7 @@ import dev.plinth.client.Txn;
 import dev.plinth.client.WatchCursor;
 import dev.plinth.client.WatchSignal;
 import dev.plinth.client.WatchSpec;
+import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.UUID;
@@ -99,7 +100,9 @@ public final class WorkQueue {
                 return Optional.empty();
             }
             Bytes key = least.get().key();
-            Matcher own = PRIORITY.matcher(key.from(prefix.size()).utf8());
+            // Not Bytes.utf8, which throws if someone else's key is not text.
+            String rest = new String(key.from(prefix.size()).toByteArray(), StandardCharsets.UTF_8);
+            Matcher own = PRIORITY.matcher(rest);
             if (own.lookingAt()) {
                 return Optional.of(own.group(1));
             }
