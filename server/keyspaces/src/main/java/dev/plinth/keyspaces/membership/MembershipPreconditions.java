@@ -78,7 +78,7 @@ record MembershipPreconditions(
         if (!hasKeyspaces()) {
             return CompletableFuture.completedStage(null);
         }
-        return surveyor.survey(MembershipSurveyor.TIMEOUT_NANOS)
+        return surveyor.surveyWithLaterMembers(MembershipSurveyor.TIMEOUT_NANOS)
                 .thenCompose(survey -> {
                     String objection =
                             rule.apply(

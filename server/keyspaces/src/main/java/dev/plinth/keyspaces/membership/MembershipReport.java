@@ -2,6 +2,7 @@ package dev.plinth.keyspaces.membership;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param leaving the members that its catalog marked for removal before it looked at its replicas
  * @param replicas those that run, by cluster ID
  * @param troubled the keyspaces whose replicas do not run, and are not just starting
+ * @param peerUrls those of the cluster's members, by member ID. Release 0.4.0 sends none
  */
 record MembershipReport(
         long memberId,
@@ -23,7 +25,8 @@ record MembershipReport(
         boolean isDamaged,
         Set<Long> leaving,
         Map<Long, Running> replicas,
-        Set<Long> troubled) {
+        Set<Long> troubled,
+        Map<Long, List<String>> peerUrls) {
 
     /**
      * One replica.
@@ -49,5 +52,6 @@ record MembershipReport(
         leaving = Set.copyOf(leaving);
         replicas = Map.copyOf(replicas);
         troubled = Set.copyOf(troubled);
+        peerUrls = Map.copyOf(Objects.requireNonNullElse(peerUrls, Map.of()));
     }
 }

@@ -5,12 +5,14 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.raft.ConfState;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.LongPredicate;
@@ -52,21 +54,55 @@ final class MembershipSurveyor {
 
     /** Sends one request to each connected member. Never fails. */
     CompletableFuture<MembershipSurvey> survey(long timeoutNanos) {
-        Map<Long, MembershipReport> reports = new ConcurrentSkipListMap<>();
+        List<ClusterMember> connected =
+                context.members().list().stream()
+                        .filter(member -> member.id() != context.memberId())
+                        .filter(member -> context.isConnected(member.id()))
+                        .toList();
+        return ask(connected, Map.of(), timeoutNanos);
+    }
+
+    /**
+     * Like {@link #survey}, but a damaged member then also asks the members that only the others
+     * list. It has stopped applying entries, so it neither knows nor is connected to those that
+     * were added since. They get half the time, because the steward's own survey may have waited
+     * for a dead one too, and must still be recent when this one ends.
+     */
+    CompletableFuture<MembershipSurvey> surveyWithLaterMembers(long timeoutNanos) {
+        CompletableFuture<MembershipSurvey> known = survey(timeoutNanos);
+        return context.isDamaged()
+                ? known.thenCompose(
+                        first -> ask(laterMembers(first), first.reports(), timeoutNanos / 2))
+                : known;
+    }
+
+    private List<ClusterMember> laterMembers(MembershipSurvey survey) {
+        Map<Long, List<String>> later = new TreeMap<>();
+        survey.reports().values().forEach(report -> later.putAll(report.peerUrls()));
+        ClusterView known = context.members();
+        later.keySet().removeAll(known.members().keySet());
+        later.keySet().removeAll(known.removed());
+        return later.entrySet().stream()
+                .map(it -> new ClusterMember(it.getKey(), "", it.getValue(), List.of(), false))
+                .toList();
+    }
+
+    /** Adds the reports of these members, and this member's own, to the earlier ones. */
+    private CompletableFuture<MembershipSurvey> ask(
+            List<ClusterMember> members, Map<Long, MembershipReport> earlier, long timeoutNanos) {
+        Map<Long, MembershipReport> reports = new ConcurrentSkipListMap<>(earlier);
         List<CompletableFuture<?>> requests = new ArrayList<>();
-        for (ClusterMember member : context.members().list()) {
-            if (member.id() != context.memberId() && context.isConnected(member.id())) {
-                requests.add(
-                        context.ask(member, timeoutNanos)
-                                .thenApply(text -> Json.GSON.fromJson(text, MembershipReport.class))
-                                .thenAccept(report -> {
-                                    // After a repair, another member runs at the same URLs.
-                                    if (report.memberId() == member.id()) {
-                                        reports.put(member.id(), report);
-                                    }
-                                })
-                                .toCompletableFuture());
-            }
+        for (ClusterMember member : members) {
+            requests.add(
+                    context.ask(member, timeoutNanos)
+                            .thenApply(text -> Json.GSON.fromJson(text, MembershipReport.class))
+                            .thenAccept(report -> {
+                                // After a repair, another member runs at the same URLs.
+                                if (report.memberId() == member.id()) {
+                                    reports.put(member.id(), report);
+                                }
+                            })
+                            .toCompletableFuture());
         }
         return CompletableFuture.allOf(requests.toArray(CompletableFuture<?>[]::new))
                 // A failed request only leaves that member without a report, and the rules count on
@@ -90,6 +126,8 @@ final class MembershipSurveyor {
                 troubled.add(clusterId);
             }
         }
+        Map<Long, List<String>> peerUrls = new HashMap<>();
+        context.members().list().forEach(member -> peerUrls.put(member.id(), member.peerUrls()));
         return new MembershipReport(
                 context.memberId(),
                 mailbox.now(),
@@ -97,7 +135,8 @@ final class MembershipSurveyor {
                 context.isDamaged(),
                 catalog.leaving(),
                 replicas,
-                troubled);
+                troubled,
+                peerUrls);
     }
 
     private MembershipReport.Running describe(long clusterId, RaftGroup group) {

@@ -9,6 +9,7 @@ import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Keyspaces follow the members, and the cluster's changes wait for them. */
 class MembershipControllerTest {
@@ -179,6 +180,38 @@ class MembershipControllerTest {
         world.member(1).troubled.add(2L);
         world.member(2).troubled.add(2L);
         assertThat(outcome(world.member(3).preconditions().checkRemoval(3, Set.of(3L)))).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {1, 4})
+    void stalledMemberCountsAMemberThatWasAddedSince(long leader) {
+        begin(3, 1);
+        world.member(3).isDamaged = true;
+        world.member(2).crash();
+        world.pass(3);
+        assertThat(outcome(world.member(1).remove(2))).isEmpty();
+        world.add(true);
+        world.pass(3);
+        world.list(4, "url4", false);
+        world.pass(3);
+        world.assertAllFollow();
+        world.group(1).lead(leader);
+        world.pass(0.1);
+
+        var preconditions = world.member(3).preconditions();
+        assertThat(outcome(preconditions.checkRemoval(3, Set.of(3L)))).isEmpty();
+        assertThat(outcome(preconditions.checkAbsence(Set.of(3L)))).isEmpty();
+        world.member(4).crash();
+        assertThat(outcome(preconditions.checkRemoval(3, Set.of(3L)))).contains("k1");
+    }
+
+    @Test
+    void reportWithoutAListOfMembersCounts() {
+        begin(3, 1);
+        world.member(1).listsNoMembers = true;
+        world.member(2).listsNoMembers = true;
+        world.member(3).isDamaged = true;
+        assertThat(outcome(world.member(3).preconditions().checkAbsence(Set.of(3L)))).isEmpty();
     }
 
     @Test

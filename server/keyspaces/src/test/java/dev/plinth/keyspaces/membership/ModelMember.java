@@ -1,5 +1,7 @@
 package dev.plinth.keyspaces.membership;
 
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
 import dev.plinth.server.observability.Log;
@@ -40,6 +42,10 @@ final class ModelMember {
     final Set<Long> troubled = new HashSet<>();
 
     boolean isEtcd;
+
+    /** Whether it reports like release 0.4.0, which lists no members. */
+    boolean listsNoMembers;
+
     boolean isDamaged;
     boolean isCold;
     boolean isLossy;
@@ -65,6 +71,14 @@ final class ModelMember {
 
     MembershipController agent() {
         return Objects.requireNonNull(run).agent;
+    }
+
+    private String report() {
+        JsonObject report = JsonParser.parseString(agent().report()).getAsJsonObject();
+        if (listsNoMembers) {
+            report.remove("peerUrls");
+        }
+        return report.toString();
     }
 
     DependentGroups preconditions() {
@@ -195,7 +209,9 @@ final class ModelMember {
 
         @Override
         public boolean isConnected(long memberId) {
-            return world.member(memberId).isUp();
+            // A stalled member has no connection to those that were added since.
+            return world.member(memberId).isUp()
+                    && (!isDamaged || members().members().containsKey(memberId));
         }
 
         @Override
@@ -207,7 +223,7 @@ final class ModelMember {
                                 if (!other.isUp() || other.isEtcd || losesResponse()) {
                                     throw new IllegalStateException("no report");
                                 }
-                                return other.agent().report();
+                                return other.report();
                             })
                     .thenCompose(report -> soon().thenApply(_ -> report));
         }
