@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param serial how many entries its copy of the catalog has seen
  * @param wallMillis what its clock shows
  * @param followsPolicy whether it enforces the access policy, which release 0.4.0 does not
- * @param lacksFiles whether the keyspace in question is deleted, and has no usable files there
+ * @param files whether it could run the keyspace in question again, if that is deleted
  * @param group null unless a replica of the keyspace in question serves there
  */
 public record CatalogReport(
@@ -25,8 +25,20 @@ public record CatalogReport(
         long serial,
         long wallMillis,
         boolean followsPolicy,
-        boolean lacksFiles,
+        FileState files,
         @Nullable GroupView group) {
+    /** What a member knows about its files of a deleted keyspace. */
+    public enum FileState {
+        /** Also stands for a member of release 0.4.0, which does not tell. */
+        USABLE,
+
+        /** They are missing or damaged, or are not those of the assigned replica. */
+        LACKING,
+
+        /** No check has ended yet, or the member does not know of the deletion. */
+        UNCHECKED
+    }
+
     public String toJson() {
         JsonObject json = new JsonObject();
         json.addProperty("member", MemberIds.text(memberId));
@@ -34,8 +46,10 @@ public record CatalogReport(
         json.addProperty("serial", serial);
         json.addProperty("time", wallMillis);
         json.addProperty("policy", followsPolicy);
-        if (lacksFiles) {
+        if (files == FileState.LACKING) {
             json.addProperty("lacksFiles", true);
+        } else if (files == FileState.UNCHECKED) {
+            json.addProperty("uncheckedFiles", true);
         }
         if (group != null) {
             json.addProperty("replica", MemberIds.text(group.replicaId()));
@@ -72,12 +86,19 @@ public record CatalogReport(
                     json.get("serial").getAsLong(),
                     json.get("time").getAsLong(),
                     json.has("policy") && json.get("policy").getAsBoolean(),
-                    json.has("lacksFiles"),
+                    fileState(json),
                     group);
         } catch (RuntimeException _) {
             // Gson has a different exception for each way in which a field can be wrong.
             return null;
         }
+    }
+
+    private static FileState fileState(JsonObject json) {
+        if (json.has("lacksFiles")) {
+            return FileState.LACKING;
+        }
+        return json.has("uncheckedFiles") ? FileState.UNCHECKED : FileState.USABLE;
     }
 
     private static long id(JsonElement text) {

@@ -89,6 +89,11 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
         return "member " + MemberIds.text(member.id()) + " (" + where + ")";
     }
 
+    /** Adds this member's own report. */
+    CatalogSurvey plus(CatalogReport own) {
+        return plus(new CatalogSurvey(List.of(own), List.of()));
+    }
+
     private CatalogSurvey plus(CatalogSurvey more) {
         return new CatalogSurvey(
                 Stream.concat(reports.stream(), more.reports.stream()).toList(),

@@ -6,6 +6,7 @@ import dev.plinth.keyspaces.catalog.CatalogChange;
 import dev.plinth.keyspaces.catalog.CatalogStore;
 import dev.plinth.keyspaces.catalog.ClientRoute;
 import dev.plinth.keyspaces.catalog.RouteFence;
+import dev.plinth.keyspaces.controller.CatalogReport.FileState;
 import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterView;
@@ -14,7 +15,6 @@ import dev.plinth.walio.io.Clock;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -41,7 +41,7 @@ public final class ControllerState implements LocalKeyspaces {
     private final Function<Replica, GroupView> groups;
     private final Map<Long, Replica> replicas = new ConcurrentHashMap<>();
     private final Map<Long, String> troubles = new ConcurrentHashMap<>();
-    private final Set<Long> deletedWithoutFiles = ConcurrentHashMap.newKeySet();
+    private final Map<Long, FileState> deletedFiles = new ConcurrentHashMap<>();
     private final StartDemands demands = new StartDemands();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
@@ -175,7 +175,7 @@ public final class ControllerState implements LocalKeyspaces {
                 store.serial(),
                 clock.wallMillis(),
                 /* followsPolicy= */ true,
-                deletedWithoutFiles.contains(clusterId),
+                deletedFiles.getOrDefault(clusterId, FileState.UNCHECKED),
                 replica != null && serves ? groups.apply(replica) : null);
     }
 
@@ -226,13 +226,9 @@ public final class ControllerState implements LocalKeyspaces {
         troubles.compute(clusterId, (_, _) -> trouble);
     }
 
-    /** Notes whether this member could not run a deleted keyspace again. */
-    void setLacksFiles(long clusterId, boolean lacksFiles) {
-        if (lacksFiles) {
-            deletedWithoutFiles.add(clusterId);
-        } else {
-            deletedWithoutFiles.remove(clusterId);
-        }
+    /** Notes whether this member could run a deleted keyspace again. */
+    void setFileState(long clusterId, FileState files) {
+        deletedFiles.compute(clusterId, (_, _) -> files == FileState.UNCHECKED ? null : files);
     }
 
     /** Tells the listeners that these replicas have changed, and that anything else may have. */

@@ -7,9 +7,11 @@ import dev.plinth.keyspaces.catalog.CatalogChange;
 import dev.plinth.keyspaces.catalog.ClientRoute;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.UndeleteVoters;
+import dev.plinth.keyspaces.controller.CatalogReport.FileState;
 import dev.plinth.keyspaces.local.KeyspaceControl;
 import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.result.RefusedException;
 import java.nio.file.Path;
@@ -25,7 +27,6 @@ import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +37,11 @@ import org.jspecify.annotations.Nullable;
 final class OperatorRequests implements KeyspaceControl {
     /** Some changes need only the quorum, so they do not wait long for a member that is silent. */
     private static final long SURVEY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** How long an undelete waits for voters to check their files, and how often it asks them. */
+    private static final long CHECK_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+    private static final long CHECK_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /** An undelete that waits for this member's replica. */
     private record Start(long clusterId, CompletableFuture<Void> done) {}
@@ -49,6 +55,9 @@ final class OperatorRequests implements KeyspaceControl {
 
     /** Only for the controller's turns. */
     private final List<Start> starts = new ArrayList<>();
+
+    /** The pauses of undeletes between two surveys. Only for the controller's turns. */
+    private final List<CompletableFuture<Void>> pauses = new ArrayList<>();
 
     /** Guarded by this, so that no call is posted after the controller's last turn. */
     private boolean isStopped;
@@ -172,8 +181,7 @@ final class OperatorRequests implements KeyspaceControl {
 
     @Override
     public CompletionStage<Void> undelete(long clusterId) {
-        return surveyBriefly(clusterId)
-                .thenCompose(survey -> requireFiles(clusterId, survey))
+        return requireFiles(clusterId, context.clock().monotonicNanos() + CHECK_NANOS)
                 .thenCompose(_ -> change(new CatalogChange.Undelete(clusterId)))
                 .thenCompose(_ -> {
                     Keyspace keyspace = context.store().get(clusterId);
@@ -188,20 +196,24 @@ final class OperatorRequests implements KeyspaceControl {
      * Refuses an undelete if too few voters still have the keyspace's files. The catalog knows
      * which voters are still members, but not which have lost their files.
      */
-    private CompletionStage<Void> requireFiles(long clusterId, CatalogSurvey survey) {
+    private CompletionStage<Void> requireFiles(long clusterId, long deadlineNanos) {
+        return surveyBriefly(clusterId)
+                .thenApply(others -> others.plus(context.state().report(clusterId)))
+                .thenCompose(survey -> requireFiles(clusterId, survey, deadlineNanos));
+    }
+
+    private CompletionStage<Void> requireFiles(
+            long clusterId, CatalogSurvey survey, long deadlineNanos) {
         Keyspace keyspace = context.store().get(clusterId);
         if (keyspace == null || keyspace.isExpired()) {
             return CompletableFuture.completedFuture(null);
         }
-        Set<Long> lacking =
-                Stream.concat(
-                                Stream.of(context.state().report(clusterId)),
-                                survey.reports().stream())
-                        .filter(CatalogReport::lacksFiles)
-                        .map(CatalogReport::memberId)
-                        .filter(keyspace.assignments()::containsKey)
-                        .filter(member -> !keyspace.origin().learners().contains(member))
-                        .collect(Collectors.toSet());
+        if (keyspace.state() != Keyspace.State.DELETED) {
+            return CompletableFuture.failedStage(
+                    RefusedException.unmapped(
+                            "keyspace \"%s\" is not deleted".formatted(keyspace.name())));
+        }
+        Set<Long> lacking = votersWith(FileState.LACKING, keyspace, survey);
         LongPredicate mayRun =
                 member ->
                         context.main().members().members().containsKey(member)
@@ -209,7 +221,7 @@ final class OperatorRequests implements KeyspaceControl {
                                 && !lacking.contains(member);
         UndeleteVoters voters = UndeleteVoters.of(keyspace, mayRun);
         if (lacking.isEmpty() || voters.hasMajority()) {
-            return requireResponses(keyspace, survey, mayRun);
+            return requireResponses(keyspace, survey, mayRun, deadlineNanos);
         }
         return CompletableFuture.failedStage(
                 RefusedException.unmapped(
@@ -220,30 +232,59 @@ final class OperatorRequests implements KeyspaceControl {
                                 .formatted(voters.able(), voters.all(), keyspace.name())));
     }
 
+    /** The voters of a keyspace that report this state of their files. */
+    private static Set<Long> votersWith(FileState files, Keyspace keyspace, CatalogSurvey survey) {
+        return survey.reports().stream()
+                .filter(report -> report.files() == files)
+                .map(CatalogReport::memberId)
+                .filter(keyspace.assignments()::containsKey)
+                .filter(member -> !keyspace.origin().learners().contains(member))
+                .collect(Collectors.toSet());
+    }
+
     /**
-     * Refuses an undelete if the majority depends on a silent voter, which may have lost its files.
+     * Refuses an undelete if the majority depends on a voter that is silent or has not checked its
+     * files, because it may have lost them. It waits for such a check until the deadline.
      */
     private CompletionStage<Void> requireResponses(
-            Keyspace keyspace, CatalogSurvey survey, LongPredicate mayRun) {
-        LongPredicate responds =
-                member ->
-                        member == context.memberId()
-                                || survey.reports().stream()
-                                        .anyMatch(report -> report.memberId() == member);
+            Keyspace keyspace, CatalogSurvey survey, LongPredicate mayRun, long deadlineNanos) {
+        Set<Long> usable = votersWith(FileState.USABLE, keyspace, survey);
         int mayHaveFiles = UndeleteVoters.of(keyspace, mayRun).able();
-        UndeleteVoters confirmed = UndeleteVoters.of(keyspace, mayRun.and(responds));
+        UndeleteVoters confirmed = UndeleteVoters.of(keyspace, mayRun.and(usable::contains));
+        Set<Long> unchecked = votersWith(FileState.UNCHECKED, keyspace, survey);
+        if (!confirmed.hasMajority()
+                && !unchecked.isEmpty()
+                && context.clock().monotonicNanos() - deadlineNanos < 0) {
+            return inTurn(this::pause)
+                    .thenCompose(_ -> requireFiles(keyspace.clusterId(), deadlineNanos));
+        }
         if (confirmed.able() == mayHaveFiles || confirmed.hasMajority()) {
             return CompletableFuture.completedFuture(null);
+        }
+        List<String> reasons = new ArrayList<>(survey.silences());
+        for (ClusterMember member : context.main().members().list()) {
+            if (unchecked.contains(member.id())) {
+                reasons.add(CatalogSurvey.describe(member) + " has not checked them yet");
+            }
         }
         return CompletableFuture.failedStage(
                 RefusedException.unmapped(
                         """
                         nothing was changed: most voters of keyspace "%s" must confirm that they have its files, \
-                        but %s; try again when they run\
+                        but %s; try again when they run, and see their logs if that does not help\
                         """
-                                .formatted(
-                                        keyspace.name(),
-                                        String.join(", and ", survey.silences()))));
+                                .formatted(keyspace.name(), String.join(", and ", reasons))));
+    }
+
+    private void pause(CompletableFuture<Void> done) {
+        pauses.add(done);
+        context.tasks()
+                .after(
+                        CHECK_PAUSE_NANOS,
+                        () -> {
+                            done.complete(null);
+                            pauses.removeIf(CompletableFuture::isDone);
+                        });
     }
 
     /**
@@ -345,6 +386,8 @@ final class OperatorRequests implements KeyspaceControl {
 
     void failCalls() {
         confirmations.failCalls();
+        pauses.forEach(
+                pause -> pause.completeExceptionally(RefusedException.of(EtcdError.STOPPED)));
         starts.forEach(start -> start.done().complete(null));
         creations.values().forEach(each -> each.fail("the member is stopping; " + each.progress()));
     }

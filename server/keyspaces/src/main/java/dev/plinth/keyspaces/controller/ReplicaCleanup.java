@@ -2,10 +2,12 @@ package dev.plinth.keyspaces.controller;
 
 import dev.plinth.keyspaces.catalog.CatalogChange;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.keyspaces.controller.CatalogReport.FileState;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.state.storage.DamageException;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes this member's files of one keyspace, after the keyspace has expired or its creation has
@@ -27,8 +29,15 @@ final class ReplicaCleanup {
     private final long clusterId;
     private final ControllerContext context;
     private final PendingOperations operations;
+    private final Backoff inspections = new Backoff();
     private Files files = Files.UNSEEN;
     private boolean isInspected;
+
+    /**
+     * When a failed inspection is repeated. A pause of all operations would let files that can
+     * never be inspected hold up the expiry.
+     */
+    private @Nullable Long retryNanos;
 
     /** A time that the clocks of most voters have reached; 0 for none. */
     private long reachedMillis;
@@ -46,7 +55,9 @@ final class ReplicaCleanup {
     void reset() {
         files = Files.UNSEEN;
         isInspected = false;
-        context.state().setLacksFiles(clusterId, false);
+        retryNanos = null;
+        inspections.reset();
+        context.state().setFileState(clusterId, FileState.UNCHECKED);
     }
 
     /**
@@ -58,7 +69,7 @@ final class ReplicaCleanup {
      */
     void reconcileDeleted(Keyspace keyspace) {
         long leftMillis = keyspace.keepUntilMillis() - context.clock().wallMillis();
-        if (leftMillis > 0 && !isInspected) {
+        if (!keyspace.isExpired() && isInspectionDue()) {
             inspect(keyspace);
         } else if (leftMillis > 0) {
             operations.report(null);
@@ -77,7 +88,7 @@ final class ReplicaCleanup {
                     this::delete,
                     () -> {
                         files = Files.GONE;
-                        context.state().setLacksFiles(clusterId, false);
+                        context.state().setFileState(clusterId, FileState.UNCHECKED);
                         operations.report(null);
                     });
         } else if (holdsRecord(keyspace)
@@ -87,15 +98,36 @@ final class ReplicaCleanup {
         }
     }
 
+    private boolean isInspectionDue() {
+        return !isInspected && (retryNanos == null || operations.isOver(retryNanos));
+    }
+
     /** Finds out whether this member could run its replica again, which an undelete must know. */
     private void inspect(Keyspace keyspace) {
-        isInspected = true;
         operations.work(
                 () -> couldRun(keyspace),
-                couldRun -> context.state().setLacksFiles(clusterId, !couldRun),
-                failure ->
-                        context.state()
-                                .setLacksFiles(clusterId, failure instanceof DamageException));
+                couldRun -> inspected(couldRun ? FileState.USABLE : FileState.LACKING),
+                this::inspectionFailed);
+    }
+
+    private void inspected(FileState found) {
+        isInspected = true;
+        context.state().setFileState(clusterId, found);
+    }
+
+    private void inspectionFailed(Throwable failure) {
+        if (failure instanceof DamageException) {
+            inspected(FileState.LACKING);
+            return;
+        }
+        context.state().setFileState(clusterId, FileState.UNCHECKED);
+        retryNanos = operations.now() + inspections.next();
+        operations
+                .log()
+                .warn(
+                        "cannot check the files of a deleted keyspace; trying again",
+                        "error",
+                        failure.getMessage());
     }
 
     /**

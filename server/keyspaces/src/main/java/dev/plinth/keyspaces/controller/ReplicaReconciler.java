@@ -3,6 +3,7 @@ package dev.plinth.keyspaces.controller;
 import dev.plinth.keyspaces.catalog.CatalogChange;
 import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.ReplicaIds;
+import dev.plinth.keyspaces.controller.CatalogReport.FileState;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.storage.DamageException;
@@ -83,6 +84,10 @@ final class ReplicaReconciler {
                     || operations.isWaiting()
                     || cleanup.reconcileUnknown();
         } else if (keyspace.state() == Keyspace.State.DELETED) {
+            if (replica != null && replica.end() == null && isAssigned(replica.id(), keyspace)) {
+                // The files are inspected only after the replica has closed, which can take long.
+                context.state().setFileState(clusterId, FileState.USABLE);
+            }
             if (!retire("the keyspace is deleted") && !operations.isWaiting()) {
                 cleanup.reconcileDeleted(keyspace);
             }

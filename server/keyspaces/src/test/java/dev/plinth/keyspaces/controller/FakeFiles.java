@@ -28,6 +28,10 @@ final class FakeFiles implements Replicas, PendingCreations {
     final Map<Long, Stored> stored = new TreeMap<>();
     final Map<Long, Stored> aside = new TreeMap<>();
     final Set<Long> pendingCreations = new TreeSet<>();
+
+    /** Whether a check of the files fails for a reason other than damage. */
+    boolean failsChecks;
+
     private final FakeCluster cluster;
     private final FakeMember member;
 
@@ -67,7 +71,10 @@ final class FakeFiles implements Replicas, PendingCreations {
     }
 
     @Override
-    public void checkFiles(Keyspace keyspace, long replicaId) throws DamageException {
+    public void checkFiles(Keyspace keyspace, long replicaId) throws StartException {
+        if (failsChecks) {
+            throw new StartException("too many open files");
+        }
         Stored files = stored.get(keyspace.clusterId());
         if (files != null && files.isDamaged) {
             throw new DamageException("bad page");

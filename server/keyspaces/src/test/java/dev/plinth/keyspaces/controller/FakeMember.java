@@ -124,6 +124,9 @@ final class FakeMember {
     /** Whether questions get neither a response nor an error from it. */
     boolean isSilent;
 
+    /** Whether its work on files, and the closing of its replicas, has to wait. */
+    boolean holdsJobs;
+
     @Nullable Life life;
     private final FakeCluster cluster;
     private Map<String, ByteString> checkpoint = Map.of();
@@ -220,7 +223,7 @@ final class FakeMember {
                         var _ = now.controller.doWork();
                     }));
         }
-        if (!now.jobs.isEmpty()) {
+        if (!holdsJobs && !now.jobs.isEmpty()) {
             steps.add(step(() -> now.jobs.remove(cluster.random.nextInt(now.jobs.size())).run()));
         }
     }

@@ -468,6 +468,91 @@ class ReplicaControllerTest {
     }
 
     @Test
+    void undeleteDoesNotCountFilesThatAreNotCheckedYet() {
+        long id = create("shop");
+        await(one.control().delete(id, 600_000));
+        loseFiles(two, id);
+        three.holdsJobs = true;
+        loseFiles(three, id);
+        refused("member 3 (m3) has not checked them", one.control().undelete(id));
+        refused("member 3 (m3) has not checked them", three.control().undelete(id));
+        three.holdsJobs = false;
+        refused("only 1 of the 3 voters", one.control().undelete(id));
+    }
+
+    /** Deletes a keyspace whose majority then depends on the third member, which is down. */
+    private long deleteAndDependOnThree() {
+        long id = create("shop");
+        await(one.control().delete(id, 600_000));
+        loseFiles(two, id);
+        three.kill();
+        return id;
+    }
+
+    @Test
+    void undeleteWaitsBrieflyForACheckOfTheFiles() {
+        long id = deleteAndDependOnThree();
+        three.holdsJobs = true;
+        three.start();
+        CompletableFuture<Void> call = one.control().undelete(id).toCompletableFuture();
+        cluster.run(1);
+        assertFalse(call.isDone());
+        three.holdsJobs = false;
+        await(call);
+    }
+
+    @Test
+    void stopEndsAnUndeleteThatWaitsForACheck() {
+        long id = deleteAndDependOnThree();
+        three.holdsJobs = true;
+        three.start();
+        CompletableFuture<Void> call = one.control().undelete(id).toCompletableFuture();
+        cluster.run(0);
+        await(one.up().controller.stop());
+        assertTrue(call.isCompletedExceptionally());
+    }
+
+    @Test
+    void failedCheckOfTheFilesConfirmsNothing_andIsRepeated() {
+        long id = deleteAndDependOnThree();
+        three.files.failsChecks = true;
+        three.start();
+        cluster.run(60);
+        refused("member 3 (m3) has not checked them", one.control().undelete(id));
+        three.files.failsChecks = false;
+        cluster.run(60);
+        await(one.control().undelete(id));
+    }
+
+    @Test
+    void filesExpireAlthoughTheirChecksFail() {
+        long id = create("shop");
+        cluster.members.forEach(each -> each.files.failsChecks = true);
+        await(one.control().delete(id, 60_000));
+        requireKeptFor(60, id);
+        cluster.members.forEach(each -> assertEquals(Set.of(), each.files.stored()));
+    }
+
+    @Test
+    void memberWhoseClockIsPastTheExpiryChecksItsFilesToo() {
+        long id = deleteAndDependOnThree();
+        three.skewMillis = 3_600_000;
+        loseFiles(three, id);
+        refused("only 1 of the 3 voters", one.control().undelete(id));
+    }
+
+    @Test
+    void undeleteRightAfterADeleteIsServed_evenIfTheReplicasCloseSlowly() {
+        long id = create("shop");
+        cluster.members.forEach(each -> each.holdsJobs = true);
+        await(one.control().delete(id, 600_000).thenCompose(_ -> one.control().undelete(id)));
+        cluster.members.forEach(each -> each.holdsJobs = false);
+        cluster.run(60);
+        requireVoters(id, 1L, 2L, 3L);
+        refused("is not deleted", one.control().undelete(id));
+    }
+
+    @Test
     void silentMemberDoesNotHideThatAnotherHasLostItsFiles() {
         long id = create("shop");
         await(one.control().delete(id, 600_000));
