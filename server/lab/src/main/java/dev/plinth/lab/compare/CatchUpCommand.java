@@ -75,8 +75,8 @@ final class CatchUpCommand extends PeerMeasurement {
             List<CatchUp> measured = new ArrayList<>();
             results.put(name, measured);
             for (int round = 0; round < rounds; round++) {
-                try (PeerFlags.Running alone = peerFlags.start(List.of(name), Follower.MEMBERS)) {
-                    measured.add(measure(alone.peers().getFirst()));
+                try (PeerFlags.Running alone = peerFlags.startAlone(name, Follower.MEMBERS)) {
+                    measured.add(measure(alone.only()));
                 }
             }
         }
@@ -102,10 +102,8 @@ final class CatchUpCommand extends PeerMeasurement {
         follower.writeToLeader(small, warmUp);
         progress(cluster, "timing puts with all members up");
         try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, small.value())) {
-            runFor(phaseLength); // lets the just-in-time compilers finish
-            puts.startPhase();
-            runFor(phaseLength);
-            result.undisturbed = CatchUp.Times.of(puts.nextPhase());
+            // The wait before the phase lets the just-in-time compilers finish.
+            result.undisturbed = CatchUp.Times.of(puts.measurePhase(phaseLength, phaseLength));
             progress(cluster, "taking a follower away for a moment");
             follower.takeAway();
             puts.startPhase();
@@ -120,10 +118,8 @@ final class CatchUpCommand extends PeerMeasurement {
         try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, small.value())) {
             progress(cluster, "timing puts with the follower away");
             try (ResidentPeak peak = new ResidentPeak(leader::anonymousBytes)) {
-                runFor(phaseLength); // lets the last writes reach the database file
-                puts.startPhase();
-                runFor(phaseLength);
-                result.away = CatchUp.Times.of(puts.nextPhase());
+                // The wait before the phase lets the last writes reach the database file.
+                result.away = CatchUp.Times.of(puts.measurePhase(phaseLength, phaseLength));
                 result.leaderBefore = peak.bytes() / MEBI;
             }
             progress(cluster, "bringing the follower back");

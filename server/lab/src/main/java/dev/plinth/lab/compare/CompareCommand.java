@@ -11,15 +11,17 @@ import dev.plinth.lab.load.Workload;
 import dev.plinth.lab.tables.ComparisonTable;
 import dev.plinth.lab.tables.RatioFiles;
 import dev.plinth.lab.tables.Ratios;
+import dev.plinth.lab.tables.Rounds;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -134,7 +136,7 @@ final class CompareCommand extends PeerMeasurement {
         if (isCold || isFresh) {
             measureAll(tables, this::measureAlone);
         } else {
-            try (PeerFlags.Running running = peerFlags.start(members)) {
+            try (PeerFlags.Running running = peerFlags.startAll(members)) {
                 measureAll(tables, runner -> measureSideBySide(running.peers(), runner));
             }
         }
@@ -186,60 +188,59 @@ final class CompareCommand extends PeerMeasurement {
     private Map<String, List<ThroughputRound>> measureSideBySide(
             List<PeerCluster> running, ThroughputRunner runner)
             throws IOException, InterruptedException {
-        Map<String, List<ThroughputRound>> results = new LinkedHashMap<>();
-        Map<PeerCluster, Long> calls = new LinkedHashMap<>();
+        Map<PeerCluster, Long> calls = new HashMap<>();
         for (PeerCluster peer : running) {
-            progress(runner, peer.name() + " warms up");
+            progress(loadText(runner) + ": " + peer.name() + " warms up");
             calls.put(peer, runner.warmUp(peer));
         }
-        for (int round = 1; round <= rounds; round++) {
-            for (Map.Entry<PeerCluster, Long> each : calls.entrySet()) {
-                measure(runner, round, each.getKey(), each.getValue(), results);
-            }
-        }
-        return results;
+        return inRounds(
+                loadText(runner),
+                rounds,
+                running,
+                peer ->
+                        runner.round(
+                                peer, Objects.requireNonNull(calls.get(peer)), this::progress));
     }
 
     /** Starts only the measured server, anew for each round. */
     private Map<String, List<ThroughputRound>> measureAlone(ThroughputRunner runner)
             throws IOException, InterruptedException {
-        Map<String, List<ThroughputRound>> results = new LinkedHashMap<>();
-        for (int round = 1; round <= rounds; round++) {
-            for (String name : peerFlags.names()) {
-                if (!isCold) {
-                    progress(runner, name + " starts and warms up");
-                }
-                try (PeerFlags.Running alone = peerFlags.start(List.of(name), members)) {
-                    PeerCluster peer = alone.peers().getFirst();
-                    long calls = isCold ? prepareCold(runner, peer) : runner.warmUp(peer);
-                    measure(runner, round, peer, calls, results);
-                }
-            }
-        }
-        return results;
+        return Rounds.measure(
+                rounds,
+                peerFlags.names(),
+                name -> name,
+                (name, round) -> {
+                    if (!isCold) {
+                        progress(loadText(runner) + ": " + name + " starts and warms up");
+                    }
+                    try (PeerFlags.Running alone = peerFlags.startAlone(name, members)) {
+                        PeerCluster peer = alone.only();
+                        long calls = isCold ? prepareCold(runner, peer) : runner.warmUp(peer);
+                        progress(loadText(runner), round, name);
+                        return runner.round(peer, calls, this::progress);
+                    }
+                });
     }
 
     private ComparisonTable<FirstRequests> measureFirstRequests()
             throws IOException, InterruptedException {
-        Map<String, List<FirstRequests>> results = new LinkedHashMap<>();
-        // Round 0 is not counted: this process makes its own first requests then.
-        for (int round = 0; round <= rounds; round++) {
-            for (String name : peerFlags.names()) {
-                progress("first requests, round " + round + " of " + rounds + ", " + name);
-                long start = System.nanoTime();
-                try (PeerFlags.Running alone = peerFlags.start(List.of(name), members)) {
-                    double startMillis = (System.nanoTime() - start) / 1e6;
-                    String endpoint = alone.peers().getFirst().leader();
-                    FirstRequests measured = FirstRequests.of(endpoint, startMillis);
-                    if (round > 0) {
-                        results.computeIfAbsent(name, _ -> new ArrayList<>()).add(measured);
-                    }
-                }
-            }
-        }
+        // In the warm-up, this process makes its own first requests.
+        Map<String, List<FirstRequests>> results =
+                Rounds.measureAfterWarmUp(
+                        rounds, peerFlags.names(), name -> name, this::firstRequests);
         String title =
                 "first requests of a new server" + conditions.title() + ", " + rounds + " rounds";
         return print(title, FirstRequests.FIGURES, results);
+    }
+
+    private FirstRequests firstRequests(String name, Rounds.Round round)
+            throws IOException, InterruptedException {
+        progress("first requests, " + round.text() + ", " + name);
+        long start = System.nanoTime();
+        try (PeerFlags.Running alone = peerFlags.startAlone(name, members)) {
+            double startMillis = (System.nanoTime() - start) / 1e6;
+            return FirstRequests.of(alone.only().leader(), startMillis);
+        }
     }
 
     /** Returns the number of calls to measure. */
@@ -255,19 +256,8 @@ final class CompareCommand extends PeerMeasurement {
         return coldCalls;
     }
 
-    private void measure(
-            ThroughputRunner runner,
-            int round,
-            PeerCluster peer,
-            long calls,
-            Map<String, List<ThroughputRound>> results)
-            throws IOException, InterruptedException {
-        progress(runner, "round " + round + " of " + rounds + ", " + peer.name());
-        ThroughputRound measured = runner.round(peer, calls, this::progress);
-        results.computeIfAbsent(peer.name(), _ -> new ArrayList<>()).add(measured);
-    }
-
-    private void progress(ThroughputRunner runner, String text) {
-        progress(runner.workload() + ", " + runner.clients() + " clients: " + text);
+    /** Names the load in a line of progress. */
+    private static String loadText(ThroughputRunner runner) {
+        return runner.workload() + ", " + runner.clients() + " clients";
     }
 }

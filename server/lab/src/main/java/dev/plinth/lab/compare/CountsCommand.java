@@ -102,9 +102,9 @@ final class CountsCommand extends PeerMeasurement {
             peerFlags.setVariable(JAVA_OPTIONS, counters.javaOption());
             for (String name : peerFlags.names()) {
                 progress(name + " starts");
-                try (PeerFlags.Running running = peerFlags.start(List.of(name), MEMBERS)) {
+                try (PeerFlags.Running running = peerFlags.startAlone(name, MEMBERS)) {
                     progress(name + " is counted");
-                    results.put(name, List.of(PutCounts.of(running.peer(name), counters, puts)));
+                    results.put(name, List.of(PutCounts.of(running.only(), counters, puts)));
                 } catch (EtcdException e) {
                     throw new IOException(name + ": a put failed: " + e.getMessage(), e);
                 }

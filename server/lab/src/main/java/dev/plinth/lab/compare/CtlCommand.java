@@ -8,10 +8,9 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.conditions.CtlProgram;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
+import dev.plinth.lab.tables.Rounds;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -63,9 +62,9 @@ final class CtlCommand extends PeerMeasurement {
     protected void run() throws IOException, InterruptedException {
         for (String name : peerFlags.names()) {
             progress(name + " starts");
-            try (PeerFlags.Running running = peerFlags.start(List.of(name), 1)) {
+            try (PeerFlags.Running running = peerFlags.startAlone(name, 1)) {
                 String title = "ctl get from " + name + conditions.title();
-                print(title + ", " + rounds + " rounds", FIGURES, measure(running.peer(name)));
+                print(title + ", " + rounds + " rounds", FIGURES, measure(running.only()));
             }
         }
     }
@@ -76,14 +75,11 @@ final class CtlCommand extends PeerMeasurement {
             // This also brings the client's files into the page cache.
             var _ = time(client, peer, "OK", "put", KEY, VALUE);
         }
-        Map<String, List<Double>> times = new LinkedHashMap<>();
-        for (int round = 0; round < rounds; round++) {
-            for (Map.Entry<String, String> client : clients.entrySet()) {
-                times.computeIfAbsent(client.getKey(), _ -> new ArrayList<>())
-                        .add(time(client.getValue(), peer, VALUE, "get", KEY));
-            }
-        }
-        return times;
+        return Rounds.measure(
+                rounds,
+                List.copyOf(clients.entrySet()),
+                Map.Entry::getKey,
+                (client, _) -> time(client.getValue(), peer, VALUE, "get", KEY));
     }
 
     /** Runs a client, which must print {@code expected}, and returns its milliseconds. */

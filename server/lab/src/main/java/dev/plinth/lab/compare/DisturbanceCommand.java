@@ -110,12 +110,10 @@ final class DisturbanceCommand extends PeerMeasurement {
     }
 
     private void measureMaintenance(List<Cause> shown) throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.start(1)) {
+        try (PeerFlags.Running running = peerFlags.startAll(1)) {
             for (PeerCluster peer : running.peers()) {
                 warmUp(peer);
-                try (ClosedLoop loop = new ClosedLoop(peer.leader(), CONNECTIONS)) {
-                    loop.load(data, data.keySpace());
-                }
+                ClosedLoop.fill(peer.leader(), CONNECTIONS, data);
             }
             Map<String, List<Map<Cause, Disturbance>>> all =
                     inRounds("maintenance", rounds, running.peers(), this::maintain);
@@ -183,7 +181,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     }
 
     private void measureCatchUp() throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.start(Follower.MEMBERS)) {
+        try (PeerFlags.Running running = peerFlags.startAll(Follower.MEMBERS)) {
             for (PeerCluster peer : running.peers()) {
                 warmUp(peer);
             }
@@ -230,10 +228,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     private Latencies undisturbed(PeerCluster peer, int perSecond)
             throws IOException, InterruptedException {
         try (PacedPuts puts = new PacedPuts(peer.leader(), perSecond, small.value())) {
-            runFor(settle);
-            puts.startPhase();
-            runFor(phase);
-            return puts.nextPhase();
+            return puts.measurePhase(settle, phase);
         }
     }
 

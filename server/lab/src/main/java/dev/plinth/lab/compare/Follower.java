@@ -64,9 +64,7 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
     /** Puts to the leader as fast as 16 clients on 8 connections can. */
     void writeToLeader(Workload.Requests requests, long count)
             throws IOException, InterruptedException {
-        try (ClosedLoop loop = new ClosedLoop(leader.endpoint(), 8)) {
-            loop.run(Workload.PUT, requests, 16, count).requireNoFailure();
-        }
+        ClosedLoop.put(leader.endpoint(), 8, requests, 16, count).requireNoFailure();
     }
 
     /** Returns when the follower has caught up. */

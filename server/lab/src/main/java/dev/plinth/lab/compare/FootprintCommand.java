@@ -102,7 +102,7 @@ final class FootprintCommand extends PeerMeasurement {
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.start(1)) {
+        try (PeerFlags.Running running = peerFlags.startAll(1)) {
             List<Measured> all = new ArrayList<>();
             for (PeerCluster peer : running.peers()) {
                 all.add(new Measured(peer.members().getFirst(), new ArrayList<>()));
@@ -156,9 +156,7 @@ final class FootprintCommand extends PeerMeasurement {
     }
 
     private double putAll(PeerProcess peer) throws IOException, InterruptedException {
-        try (ClosedLoop loop = new ClosedLoop(peer.endpoint(), connections)) {
-            return loop.run(Workload.PUT, requests(), clients, keys).perSecond();
-        }
+        return ClosedLoop.put(peer.endpoint(), connections, requests(), clients, keys).perSecond();
     }
 
     private Workload.Requests requests() {

@@ -13,6 +13,7 @@ import dev.plinth.lab.tables.ComparisonTable;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.lab.tables.RatioFiles;
 import dev.plinth.lab.tables.Ratios;
+import dev.plinth.lab.tables.Rounds;
 import dev.plinth.lab.tables.RunsTable;
 import java.io.IOException;
 import java.time.Duration;
@@ -27,12 +28,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Compares servers as users run them: a cluster with TLS, called by etcd's Go client. */
 final class GoClientCommand extends PeerMeasurement {
-    /** Nothing compacts, and a fast server fills the default quota within seconds. */
-    private static final long QUOTA_BYTES = 32L << 30;
-
-    /** What kubeadm sets. */
-    private static final int SNAPSHOT_COUNT = 10_000;
-
     /** The shortest and the longest time that {@code ctl doctor} looks back. */
     private static final int SINCE_SECONDS_MIN = 10;
 
@@ -76,8 +71,8 @@ final class GoClientCommand extends PeerMeasurement {
         super(console);
         conditions = Conditions.of(flags);
         peerFlags = new PeerFlags(flags, conditions);
-        peerFlags.addUnlessGiven("--quota-backend-bytes", QUOTA_BYTES);
-        peerFlags.addUnlessGiven("--snapshot-count", SNAPSHOT_COUNT);
+        peerFlags.raiseQuota();
+        peerFlags.useKubeadmSnapshotCount();
         load = GoLoad.of(flags, flags.count("val-size", 0));
         cases = flags.choices("case", Case.values(), PeerMeasurement::word);
         members = flags.count("members", 1);
@@ -182,8 +177,8 @@ final class GoClientCommand extends PeerMeasurement {
         }
 
         private String title(String end) {
-            String size = members == 1 ? "1 member" : members + " members";
-            return "Go client, %s, %s%s, %s".formatted(what, size, conditions.title(), end);
+            return "Go client, %s, %s%s, %s"
+                    .formatted(what, membersText(members), conditions.title(), end);
         }
     }
 
@@ -221,7 +216,7 @@ final class GoClientCommand extends PeerMeasurement {
 
     private void measureTogether(List<Measurement<?>> measurements)
             throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.start(members)) {
+        try (PeerFlags.Running running = peerFlags.startAll(members)) {
             prepare(running.peers());
             for (Measurement<?> each : measurements) {
                 each.measure(running.peers());
@@ -234,10 +229,9 @@ final class GoClientCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         for (int run = 1; run <= runs; run++) {
             String which = "run " + run + " of " + runs;
-            // No server always comes first, or always finds what another left to the disk.
-            for (String name : run % 2 == 1 ? peerFlags.names() : peerFlags.names().reversed()) {
+            for (String name : Rounds.orderOfRun(peerFlags.names(), run)) {
                 progress(which + ": " + name + " starts");
-                try (PeerFlags.Running running = peerFlags.start(List.of(name), members)) {
+                try (PeerFlags.Running running = peerFlags.startAlone(name, members)) {
                     prepare(running.peers());
                     for (Measurement<?> each : measurements) {
                         each.measure(running.peers());

@@ -54,7 +54,7 @@ final class IdleCommand extends PeerMeasurement {
         Map<String, List<Resident>> results = new LinkedHashMap<>();
         for (int round = 1; round <= rounds; round++) {
             progress("round " + round + " of " + rounds);
-            try (PeerFlags.Running running = peerFlags.start(1)) {
+            try (PeerFlags.Running running = peerFlags.startAll(1)) {
                 runFor(Duration.ofSeconds(seconds));
                 for (PeerCluster peer : running.peers()) {
                     results.computeIfAbsent(peer.name(), _ -> new ArrayList<>())

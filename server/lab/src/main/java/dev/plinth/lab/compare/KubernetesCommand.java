@@ -8,14 +8,13 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.client.Bytes;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.lab.conditions.Conditions;
-import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.conditions.RunningCluster;
 import dev.plinth.lab.kubernetes.ClusterLoad;
 import dev.plinth.lab.kubernetes.RequestTimes;
+import dev.plinth.lab.tables.Rounds;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -122,15 +121,11 @@ final class KubernetesCommand extends PeerMeasurement {
     }
 
     /**
-     * A cluster, its load, and the results so far.
+     * A cluster and its load.
      *
      * @param peer the members' processes; null for a cluster that this command has not started
      */
-    private record Measured(
-            String name,
-            @Nullable PeerCluster peer,
-            ClusterLoad load,
-            List<KubernetesRound> rounds) {}
+    private record Measured(String name, @Nullable PeerCluster peer, ClusterLoad load) {}
 
     @Override
     protected void run() throws IOException, InterruptedException, CommandFailure {
@@ -143,39 +138,34 @@ final class KubernetesCommand extends PeerMeasurement {
 
     private void measurePeers() throws IOException, InterruptedException {
         List<Measured> all = new ArrayList<>();
-        try (PeerFlags.Running started = peerFlags.start(members)) {
+        Map<String, List<KubernetesRound>> results;
+        try (PeerFlags.Running started = peerFlags.startAll(members)) {
             try {
                 for (PeerCluster peer : started.peers()) {
-                    ClusterLoad load = load(() -> connect(peer));
-                    all.add(new Measured(peer.name(), peer, load, new ArrayList<>()));
+                    ClusterLoad load = load(peer::connect);
+                    all.add(new Measured(peer.name(), peer, load));
                 }
-                measure(all);
+                results = measure(all);
             } finally {
                 all.forEach(each -> each.load().close());
             }
         }
-        report(all);
-    }
-
-    private static PlinthClient connect(PeerCluster peer) {
-        PlinthClient.Builder client =
-                PlinthClient.builder(peer.clientUrls().toArray(String[]::new));
-        LoopbackCertificate certificate = peer.certificate();
-        return (certificate == null ? client : client.tls(certificate.forClients())).build();
+        report(results);
     }
 
     private void measureRunning(RunningCluster cluster)
             throws IOException, InterruptedException, CommandFailure {
         try (ClusterLoad load = load(() -> cluster.connect().namespace(NAMESPACE))) {
-            List<Measured> one = List.of(new Measured("cluster", null, load, new ArrayList<>()));
+            List<Measured> one = List.of(new Measured("cluster", null, load));
             // An earlier run may have been killed.
             load.clear();
+            Map<String, List<KubernetesRound>> results;
             try {
-                measure(one);
+                results = measure(one);
             } finally {
                 load.clear();
             }
-            report(one);
+            report(results);
         } catch (IllegalArgumentException e) {
             throw new CommandFailure(String.valueOf(e.getMessage()));
         }
@@ -186,22 +176,23 @@ final class KubernetesCommand extends PeerMeasurement {
                 new SystemClock(), RandomGenerator.getDefault(), nodes, watchers, connect);
     }
 
-    private void measure(List<Measured> all) throws IOException, InterruptedException {
+    private Map<String, List<KubernetesRound>> measure(List<Measured> all)
+            throws IOException, InterruptedException {
         for (Measured each : all) {
             progress(each.name() + ": creates " + nodes + " nodes and their pods");
             each.load().fill();
         }
-        for (int round = 0; round <= rounds; round++) {
-            for (Measured each : all) {
-                if (round == 0) {
-                    progress(each.name() + ": warms up");
-                    measureOnce(each);
-                } else {
-                    progress("round " + round + " of " + rounds + ", " + each.name());
-                    each.rounds().add(measureOnce(each));
-                }
-            }
-        }
+        return Rounds.measureAfterWarmUp(
+                rounds,
+                all,
+                Measured::name,
+                (each, round) -> {
+                    progress(
+                            round.isWarmUp()
+                                    ? each.name() + ": warms up"
+                                    : round.text() + ", " + each.name());
+                    return measureOnce(each);
+                });
     }
 
     private KubernetesRound measureOnce(Measured each) throws IOException, InterruptedException {
@@ -217,9 +208,7 @@ final class KubernetesCommand extends PeerMeasurement {
         return new KubernetesRound(times, seconds, cpuSeconds, peer.anonymousBytes());
     }
 
-    private void report(List<Measured> all) {
-        Map<String, List<KubernetesRound>> results = new LinkedHashMap<>();
-        all.forEach(each -> results.put(each.name(), each.rounds()));
+    private void report(Map<String, List<KubernetesRound>> results) {
         String title =
                 String.format(Locale.ROOT, "%,d nodes, %d rounds of %d s", nodes, rounds, seconds);
         title += members == 1 ? "" : ", " + members + " members";

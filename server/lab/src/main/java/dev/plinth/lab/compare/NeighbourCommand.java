@@ -7,10 +7,9 @@ import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
+import dev.plinth.lab.tables.Rounds;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -21,9 +20,6 @@ import java.util.concurrent.Future;
 
 /** Measures how much a greedy client slows down a polite one, and what it loses itself. */
 final class NeighbourCommand extends PeerMeasurement {
-    /** Nothing compacts, and large updates fill the default quota within seconds. */
-    private static final long QUOTA_BYTES = 32L << 30;
-
     private static final String POLITE = "-work update -clients 8 -rate 50 -prefix /polite/";
 
     /** The hog begins so much earlier than the polite client, and ends so much later. */
@@ -84,7 +80,7 @@ final class NeighbourCommand extends PeerMeasurement {
         super(console);
         conditions = Conditions.of(flags);
         peerFlags = new PeerFlags(flags, conditions);
-        peerFlags.addUnlessGiven("--quota-backend-bytes", QUOTA_BYTES);
+        peerFlags.raiseQuota();
         load = GoLoad.of(flags, 4096);
         hogs = flags.choices("hog", Hog.values(), PeerMeasurement::word);
         members = flags.count("members", 1);
@@ -118,18 +114,22 @@ final class NeighbourCommand extends PeerMeasurement {
     @Override
     protected void run() throws IOException, InterruptedException {
         for (Hog hog : hogs) {
-            Map<String, List<Round>> results = new LinkedHashMap<>();
-            for (int round = 1; round <= rounds; round++) {
-                for (String name : peerFlags.names()) {
-                    progress(hog.title + ": round " + round + " of " + rounds + ", " + name);
-                    try (PeerFlags.Running running = peerFlags.start(List.of(name), members)) {
-                        results.computeIfAbsent(name, _ -> new ArrayList<>())
-                                .add(measure(running.peer(name), hog));
-                    }
-                }
-            }
-            String size = members == 1 ? "1 member" : members + " members";
-            print("beside " + hog.title + ", " + size + conditions.title(), Round.FIGURES, results);
+            Map<String, List<Round>> results =
+                    Rounds.measure(
+                            rounds,
+                            peerFlags.names(),
+                            name -> name,
+                            (name, round) -> {
+                                progress(hog.title, round, name);
+                                try (PeerFlags.Running running =
+                                        peerFlags.startAlone(name, members)) {
+                                    return measure(running.only(), hog);
+                                }
+                            });
+            print(
+                    "beside " + hog.title + ", " + membersText(members) + conditions.title(),
+                    Round.FIGURES,
+                    results);
             results.forEach((name, all) ->
                     print(
                             String.format(

@@ -99,10 +99,8 @@ final class NewMember {
                         leader(),
                         putsPerSecond,
                         Workload.Requests.of(1, PacedPuts.VALUE_BYTES).value())) {
-            PeerMeasurement.runFor(phase); // lets the disk finish earlier work
-            puts.startPhase();
-            PeerMeasurement.runFor(phase);
-            Latencies before = puts.nextPhase();
+            // The wait before the phase lets the disk finish earlier work.
+            Latencies before = puts.measurePhase(phase, phase);
             call(
                     ClusterGrpc.getMemberAddMethod(),
                     MemberAddRequest.newBuilder().addPeerURLs(member.peerUrl()).build());

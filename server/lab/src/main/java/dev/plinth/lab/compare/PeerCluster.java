@@ -3,6 +3,7 @@ package dev.plinth.lab.compare;
 import dev.plinth.api.etcdserverpb.StatusResponse;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
+import dev.plinth.client.RetryPolicy;
 import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.conditions.DelayedLinks;
 import dev.plinth.lab.conditions.LoopbackCertificate;
@@ -208,6 +209,24 @@ public final class PeerCluster implements AutoCloseable {
         return clientTls;
     }
 
+    /** Creates a Java client of all members, with its usual settings. */
+    PlinthClient connect() {
+        return clientBuilder(clientUrls()).build();
+    }
+
+    /** Creates a Java client of one member, which sends no health checks and repeats no call. */
+    PlinthClient connect(PeerProcess member) {
+        return clientBuilder(List.of(member.clientUrl()))
+                .checksHealth(false)
+                .retry(RetryPolicy.NONE)
+                .build();
+    }
+
+    private PlinthClient.Builder clientBuilder(List<String> urls) {
+        PlinthClient.Builder builder = PlinthClient.builder(urls.toArray(String[]::new));
+        return certificate == null ? builder : builder.tls(certificate.forClients());
+    }
+
     /**
      * The leader's endpoint for clients.
      *
@@ -233,6 +252,15 @@ public final class PeerCluster implements AutoCloseable {
             }
         }
         throw new IOException(name + " has no leader");
+    }
+
+    /**
+     * Throws if this member no longer leads, because the figures of its role would then be wrong.
+     */
+    void requireLeader(PeerProcess member) throws IOException {
+        if (!leadingMember().equals(member)) {
+            throw new IOException("the leader has changed during the measurement");
+        }
     }
 
     /** A member that does not lead. */

@@ -2,7 +2,6 @@ package dev.plinth.lab.compare;
 
 import dev.plinth.cli.Command;
 import dev.plinth.cli.Console;
-import java.util.stream.Stream;
 
 /** The commands of {@code plinth bench} that start the servers themselves. */
 public final class PeerCommands {
@@ -10,23 +9,22 @@ public final class PeerCommands {
 
     /** The commands. They have none of the flags of the other benchmarks. */
     public static Command[] of(Console console) {
-        return Stream.of(
-                        CompareCommand.command(console),
-                        GoClientCommand.command(console),
-                        CountsCommand.command(console),
-                        CtlCommand.command(console),
-                        RoundTripsCommand.command(console),
-                        ReplicaCommand.command(console),
-                        FootprintCommand.command(console),
-                        IdleCommand.command(console),
-                        ScaleCommand.command(console),
-                        WatchesCommand.command(console),
-                        DisturbanceCommand.command(console),
-                        CatchUpCommand.command(console),
-                        StarvationCommand.command(console),
-                        NeighbourCommand.command(console),
-                        KubernetesCommand.command(console))
-                .map(command -> command.ownFlagsOnly().strict())
-                .toArray(Command[]::new);
+        return new Command[] {
+            CompareCommand.command(console),
+            GoClientCommand.command(console),
+            CountsCommand.command(console),
+            CtlCommand.command(console),
+            RoundTripsCommand.command(console),
+            ReplicaCommand.command(console),
+            FootprintCommand.command(console),
+            IdleCommand.command(console),
+            ScaleCommand.command(console),
+            WatchesCommand.command(console),
+            DisturbanceCommand.command(console),
+            CatchUpCommand.command(console),
+            StarvationCommand.command(console),
+            NeighbourCommand.command(console),
+            KubernetesCommand.command(console)
+        };
     }
 }

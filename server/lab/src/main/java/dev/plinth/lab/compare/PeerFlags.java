@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The flags that name the servers to compare, common to all commands that start them. */
 public final class PeerFlags {
+    private static final long LARGE_QUOTA_BYTES = 32L << 30;
+    private static final int KUBEADM_SNAPSHOT_COUNT = 10_000;
+
     static final Flag PEER =
             Flag.repeated(
                     "peer",
@@ -57,6 +60,11 @@ public final class PeerFlags {
 
     /** The running servers. Closing stops them and deletes their data. */
     public record Running(Path data, List<PeerCluster> peers) implements AutoCloseable {
+        /** The cluster of the one server that {@link #startAlone} has started. */
+        public PeerCluster only() {
+            return peers.getFirst();
+        }
+
         PeerCluster peer(String name) {
             return peers.stream().filter(peer -> peer.name().equals(name)).findAny().orElseThrow();
         }
@@ -74,6 +82,19 @@ public final class PeerFlags {
     public void addUnlessGiven(String flag, Object value) {
         peers.replaceAll((_, command) ->
                 command.contains(flag) ? command : command + " " + flag + "=" + value);
+    }
+
+    /**
+     * Gives the servers a large quota, for a load that never compacts. A fast server would fill the
+     * default quota within seconds.
+     */
+    public void raiseQuota() {
+        addUnlessGiven("--quota-backend-bytes", LARGE_QUOTA_BYTES);
+    }
+
+    /** Makes the servers take raft snapshots as often as in a cluster that kubeadm has set up. */
+    public void useKubeadmSnapshotCount() {
+        addUnlessGiven("--snapshot-count", KUBEADM_SNAPSHOT_COUNT);
     }
 
     /** Sets an environment variable for all servers. The value must not contain blanks. */
@@ -96,13 +117,18 @@ public final class PeerFlags {
         return peers.getOrDefault(name, "");
     }
 
-    /** Starts all servers without data. */
-    Running start(int members) throws IOException, InterruptedException {
+    /** Starts a cluster of each server, without data. */
+    Running startAll(int members) throws IOException, InterruptedException {
         return start(names(), members);
     }
 
-    /** Starts some of the servers without data. */
-    public Running start(List<String> names, int members) throws IOException, InterruptedException {
+    /** Starts a cluster of only this server, without data. */
+    public Running startAlone(String name, int members) throws IOException, InterruptedException {
+        return start(List.of(name), members);
+    }
+
+    private Running start(List<String> names, int members)
+            throws IOException, InterruptedException {
         Path parent = folder == null ? Path.of("").toAbsolutePath() : folder;
         Path data = Files.createTempDirectory(Files.createDirectories(parent), "plinth-bench-");
         Running running = new Running(data, new ArrayList<>());

@@ -9,10 +9,9 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.lab.tables.ComparisonTable;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
+import dev.plinth.lab.tables.Rounds;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -42,9 +41,14 @@ public abstract class PeerMeasurement {
                 .flags(PeerFlags.PEER.required(), PeerFlags.DIR);
     }
 
-    /** Lets a command run a measurement. The exit code is 1 after an I/O error. */
+    /**
+     * Lets a command run a measurement. The exit code is 1 after an I/O error, and 2 after wrong
+     * usage. The command has none of the flags of the other benchmarks.
+     */
     public static Command runs(Command command, Console console, Kind kind) {
         return command.plinthVersion()
+                .ownFlagsOnly()
+                .strict()
                 .arguments(ArgumentCount.exactly(0))
                 .does(
                         IoAction.reporting(
@@ -66,14 +70,14 @@ public abstract class PeerMeasurement {
     final <T> Map<String, List<T>> inRounds(
             String what, int rounds, List<PeerCluster> peers, PeerAction<T> measure)
             throws IOException, InterruptedException {
-        Map<String, List<T>> results = new LinkedHashMap<>();
-        for (int round = 1; round <= rounds; round++) {
-            for (PeerCluster peer : peers) {
-                progress(what + ": round " + round + " of " + rounds + ", " + peer.name());
-                results.computeIfAbsent(peer.name(), _ -> new ArrayList<>()).add(measure.of(peer));
-            }
-        }
-        return results;
+        return Rounds.measure(
+                rounds,
+                peers,
+                PeerCluster::name,
+                (peer, round) -> {
+                    progress(what, round, peer.name());
+                    return measure.of(peer);
+                });
     }
 
     /** Waits while the servers and their load continue. */
@@ -86,8 +90,13 @@ public abstract class PeerMeasurement {
         return choice.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
+    /** The size of a cluster, for the title of a table. */
+    protected static String membersText(int members) {
+        return members == 1 ? "1 member" : members + " members";
+    }
+
     /** Prints the rounds of the peers as a table, and returns it. */
-    final <T> ComparisonTable<T> print(
+    protected final <T> ComparisonTable<T> print(
             String title, List<Figure<T>> figures, Map<String, List<T>> rounds) {
         ComparisonTable<T> table = new ComparisonTable<>(title, figures, rounds);
         print(table.text());
@@ -101,5 +110,10 @@ public abstract class PeerMeasurement {
 
     protected final void progress(String text) {
         console.error(text);
+    }
+
+    /** Says which round of which peer begins. */
+    final void progress(String what, Rounds.Round round, String peer) {
+        progress(what + ": " + round.text() + ", " + peer);
     }
 }

@@ -2,8 +2,6 @@ package dev.plinth.lab.compare;
 
 import dev.plinth.client.Bytes;
 import dev.plinth.client.PlinthClient;
-import dev.plinth.client.RetryPolicy;
-import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.counts.ContextSwitches;
 import dev.plinth.lab.counts.CopyCounter;
 import dev.plinth.lab.counts.Counters;
@@ -73,7 +71,7 @@ record PutCounts(
         long follower = peer.follower().pid();
         // Fails at once for a server without the agent.
         var _ = counters.copiedBytes(leader);
-        try (PlinthClient client = connect(peer, leading)) {
+        try (PlinthClient client = peer.connect(leading)) {
             var _ = put(client, WARM_UP_PUTS, UNMARKED);
             var _ = put(client, puts, CopyCounter.MARK);
             var _ = put(client, SETTLING_PUTS, UNMARKED);
@@ -100,9 +98,7 @@ record PutCounts(
             idle = idle(busy.length());
             counters.endRecording(leader);
             counters.endRecording(follower);
-            if (!peer.leadingMember().equals(leading)) {
-                throw new IOException("the leader has changed during the measurement");
-            }
+            peer.requireLeader(leading);
 
             Tally followersBytes = Tally.NONE;
             for (long pid : peer.pids()) {
@@ -119,18 +115,6 @@ record PutCounts(
                     switches,
                     voluntary);
         }
-    }
-
-    private static PlinthClient connect(PeerCluster peer, PeerProcess member) {
-        PlinthClient.Builder builder =
-                PlinthClient.builder(member.clientUrl())
-                        .checksHealth(false)
-                        .retry(RetryPolicy.NONE);
-        LoopbackCertificate certificate = peer.certificate();
-        if (certificate != null) {
-            builder.tls(certificate.forClients());
-        }
-        return builder.build();
     }
 
     private static Span put(PlinthClient client, int puts, byte content)

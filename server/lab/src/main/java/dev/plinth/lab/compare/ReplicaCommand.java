@@ -13,11 +13,10 @@ import dev.plinth.lab.load.PacedPuts;
 import dev.plinth.lab.load.WatchFanOut;
 import dev.plinth.lab.load.Workload;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
+import dev.plinth.lab.tables.Rounds;
 import dev.plinth.tools.load.Latencies;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -97,8 +96,8 @@ final class ReplicaCommand extends PeerMeasurement {
     @Override
     protected void run() throws IOException, InterruptedException {
         for (String name : peerFlags.names()) {
-            try (PeerFlags.Running running = peerFlags.start(List.of(name), VOTERS)) {
-                measure(running.peer(name));
+            try (PeerFlags.Running running = peerFlags.startAlone(name, VOTERS)) {
+                measure(running.only());
             }
         }
     }
@@ -111,23 +110,20 @@ final class ReplicaCommand extends PeerMeasurement {
                     .requireNoFailure();
         }
         PeerProcess leader = peer.leadingMember();
-        Map<String, List<Cost>> costs = new LinkedHashMap<>();
-        // Round 0 is not counted, because the members compile their code for watchers in it.
-        for (int round = 0; round <= rounds; round++) {
-            for (Place place : Place.values()) {
-                progress(
-                        (round == 0 ? "warm-up" : "round " + round + " of " + rounds)
-                                + ", "
-                                + place.title);
-                Cost cost = round(leader, replica, place);
-                if (round > 0) {
-                    costs.computeIfAbsent(place.title, _ -> new ArrayList<>()).add(cost);
-                }
-            }
-        }
-        if (!peer.leadingMember().equals(leader)) {
-            throw new IOException("the leader has changed during the measurement");
-        }
+        // In the warm-up, the members compile their code for watchers.
+        Map<String, List<Cost>> costs =
+                Rounds.measureAfterWarmUp(
+                        rounds,
+                        List.of(Place.values()),
+                        place -> place.title,
+                        (place, round) -> {
+                            progress(
+                                    (round.isWarmUp() ? "warm-up" : round.text())
+                                            + ", "
+                                            + place.title);
+                            return round(leader, replica, place);
+                        });
+        peer.requireLeader(leader);
         print(
                 String.format(
                         Locale.ROOT,

@@ -7,7 +7,6 @@ import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.PlinthClient;
-import dev.plinth.client.RetryPolicy;
 import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.load.SingleCalls;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
@@ -80,7 +79,7 @@ final class RoundTripsCommand extends PeerMeasurement {
     protected void run() throws IOException, InterruptedException {
         Map<String, List<Sample>> samples = new LinkedHashMap<>();
         progress("starting the clusters");
-        try (PeerFlags.Running running = peerFlags.start(members);
+        try (PeerFlags.Running running = peerFlags.startAll(members);
                 ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             Map<String, Future<List<Sample>>> measured = new LinkedHashMap<>();
             for (PeerCluster peer : running.peers()) {
@@ -117,8 +116,8 @@ final class RoundTripsCommand extends PeerMeasurement {
         PeerProcess other = isAtReplica ? peer.addReplica() : peer.follower();
         String at = isAtReplica ? " at a replica" : " at a follower";
         List<Sample> samples = new ArrayList<>();
-        try (PlinthClient leader = connect(leading);
-                PlinthClient follower = connect(other)) {
+        try (PlinthClient leader = peer.connect(leading);
+                PlinthClient follower = peer.connect(other)) {
             progress(peer.name() + " warms up");
             SingleCalls.warmUp(leader);
             SingleCalls.warmUp(follower);
@@ -136,17 +135,8 @@ final class RoundTripsCommand extends PeerMeasurement {
         } catch (EtcdException e) {
             throw new IOException("a call failed: " + e.getMessage(), e);
         }
-        if (!peer.leadingMember().equals(leading)) {
-            throw new IOException("the leader has changed during the measurement");
-        }
+        peer.requireLeader(leading);
         return samples;
-    }
-
-    private static PlinthClient connect(PeerProcess member) {
-        return PlinthClient.builder(member.endpoint())
-                .checksHealth(false)
-                .retry(RetryPolicy.NONE)
-                .build();
     }
 
     private static void add(List<Sample> samples, String line, List<Double> times) {

@@ -193,7 +193,7 @@ final class ScaleCommand extends PeerMeasurement {
     }
 
     private void measureOneMember() throws IOException, InterruptedException {
-        try (PeerFlags.Running large = peerFlags.start(1)) {
+        try (PeerFlags.Running large = peerFlags.startAll(1)) {
             requireSpace(large, bytesOf(many) + bytesOf(few));
             for (PeerCluster peer : large.peers()) {
                 load(peer.name(), peer.leader(), many);
@@ -215,7 +215,7 @@ final class ScaleCommand extends PeerMeasurement {
     }
 
     private void compareSizes(PeerFlags.Running large) throws IOException, InterruptedException {
-        try (PeerFlags.Running small = peerFlags.start(1)) {
+        try (PeerFlags.Running small = peerFlags.startAll(1)) {
             for (PeerCluster peer : small.peers()) {
                 load(peer.name(), peer.leader(), few);
             }
@@ -245,13 +245,13 @@ final class ScaleCommand extends PeerMeasurement {
     private void measureNewMembers() throws IOException, InterruptedException {
         Map<String, List<NewMember.Round>> results = new LinkedHashMap<>();
         for (String name : peerFlags.names()) {
-            try (PeerFlags.Running alone = peerFlags.start(List.of(name), Follower.MEMBERS)) {
+            try (PeerFlags.Running alone = peerFlags.startAlone(name, Follower.MEMBERS)) {
                 requireSpace(alone, Follower.MEMBERS * bytesOf(many));
                 Path folder =
                         Files.createTempDirectory(
                                 otherDisk == null ? alone.data() : otherDisk, "plinth-bench-");
                 try {
-                    NewMember member = new NewMember(alone.peer(name), folder);
+                    NewMember member = new NewMember(alone.only(), folder);
                     load(name, member.leader(), many);
                     results.putAll(
                             inRounds(
@@ -260,7 +260,7 @@ final class ScaleCommand extends PeerMeasurement {
                                     alone.peers(),
                                     _ -> member.join(rate, warmUp)));
                 } finally {
-                    alone.peer(name).stop();
+                    alone.only().stop();
                     Folders.delete(folder);
                 }
             }
@@ -270,7 +270,7 @@ final class ScaleCommand extends PeerMeasurement {
 
     private void measureChurn() throws IOException, InterruptedException {
         for (String name : peerFlags.names()) {
-            try (PeerFlags.Running alone = peerFlags.start(List.of(name), 1)) {
+            try (PeerFlags.Running alone = peerFlags.startAlone(name, 1)) {
                 requireSpace(alone, churnBytes());
                 print(
                         String.format(
@@ -280,8 +280,7 @@ final class ScaleCommand extends PeerMeasurement {
                                 few.keySpace(),
                                 rate,
                                 interval.toSeconds()));
-                new Churn(alone.peer(name), few.keySpace())
-                        .run(rate, interval, intervals, this::print);
+                new Churn(alone.only(), few.keySpace()).run(rate, interval, intervals, this::print);
             }
         }
     }
@@ -336,9 +335,7 @@ final class ScaleCommand extends PeerMeasurement {
     private void load(String name, String endpoint, Workload.Requests keys)
             throws IOException, InterruptedException {
         progress(String.format(Locale.ROOT, "%s loads %,d keys", name, keys.keySpace()));
-        try (ClosedLoop loop = new ClosedLoop(endpoint, CONNECTIONS)) {
-            loop.load(isScattered ? keys : keys.inKeyOrder(), keys.keySpace());
-        }
+        ClosedLoop.fill(endpoint, CONNECTIONS, isScattered ? keys : keys.inKeyOrder());
     }
 
     private void compare(Workload workload, PeerFlags.Running small, PeerFlags.Running large)

@@ -8,9 +8,8 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.lab.compare.WatchUnderLists.Starvation;
 import dev.plinth.lab.load.ClosedLoop;
 import dev.plinth.lab.load.Workload;
+import dev.plinth.lab.tables.Rounds;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -62,24 +61,15 @@ final class StarvationCommand extends PeerMeasurement {
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        Map<String, List<Starvation>> results = new LinkedHashMap<>();
-        try (PeerFlags.Running running = peerFlags.start(1)) {
+        Map<String, List<Starvation>> results;
+        try (PeerFlags.Running running = peerFlags.startAll(1)) {
             // Store the keys that the lists will return.
             for (PeerCluster peer : running.peers()) {
-                try (ClosedLoop loop = new ClosedLoop(peer.leader(), 16)) {
-                    loop.run(Workload.PUT, Workload.Requests.of(keys, valueSize), 64, keys);
-                }
+                ClosedLoop.put(peer.leader(), 16, Workload.Requests.of(keys, valueSize), 64, keys);
             }
-            for (int round = 0; round <= rounds; round++) {
-                for (PeerCluster peer : running.peers()) {
-                    Starvation measured = measure(peer);
-                    if (round > 0) {
-                        results.computeIfAbsent(
-                                        peer.members().getFirst().name(), _ -> new ArrayList<>())
-                                .add(measured);
-                    }
-                }
-            }
+            results =
+                    Rounds.measureAfterWarmUp(
+                            rounds, running.peers(), PeerCluster::name, (peer, _) -> measure(peer));
         }
         print(
                 String.format(

@@ -106,7 +106,7 @@ final class WatchesCommand extends PeerMeasurement {
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.start(1)) {
+        try (PeerFlags.Running running = peerFlags.startAll(1)) {
             for (Case each : cases) {
                 switch (each) {
                     case ONE_KEY -> oneKey(running.peers());
@@ -169,9 +169,8 @@ final class WatchesCommand extends PeerMeasurement {
         for (PeerCluster peer : peers) {
             long next = peer.status().getHeader().getRevision() + 1;
             watches.put(peer, Workload.Requests.watchOfAllKeys(next));
-            try (ClosedLoop loop = new ClosedLoop(peer.leader(), CONNECTIONS)) {
-                loop.run(Workload.PUT, requests, clients, history).requireNoFailure();
-            }
+            ClosedLoop.put(peer.leader(), CONNECTIONS, requests, clients, history)
+                    .requireNoFailure();
         }
         long events = (long) lateWatchers * history;
         measure(

@@ -131,7 +131,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
                         "How long idle and load run before they are measured"),
                 Flag.count("seconds", 30, "How long idle and load are measured"),
                 Flag.count("neighbour-seconds", 5, "How long each phase of neighbour takes"));
-        return runs(command, console, KeyspacesCommand::new).ownFlagsOnly().strict();
+        return runs(command, console, KeyspacesCommand::new);
     }
 
     private boolean has(Case... some) {
@@ -145,8 +145,8 @@ public final class KeyspacesCommand extends PeerMeasurement {
                         ? measureClusters(peerFlags.names().getFirst())
                         : new Reference("", UNKNOWN, UNKNOWN);
         progress("starting " + server);
-        try (PeerFlags.Running running = peerFlags.start(List.of(server), MEMBERS);
-                SharedCluster cluster = new SharedCluster(running.peers().getFirst())) {
+        try (PeerFlags.Running running = peerFlags.startAlone(server, MEMBERS);
+                SharedCluster cluster = new SharedCluster(running.only())) {
             if (has(Case.CREATE, Case.IDLE, Case.LOAD, Case.CONNECTIONS, Case.NEIGHBOUR)) {
                 measureKeyspaces(running.peers(), cluster, reference);
             }
@@ -170,7 +170,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
         try {
             try (WorkProgress count = begin("starting " + clusters + " clusters of " + name)) {
                 while (all.size() < clusters) {
-                    started.add(peerFlags.start(List.of(name), MEMBERS));
+                    started.add(peerFlags.startAlone(name, MEMBERS));
                     all.addAll(started.getLast().peers());
                     count.update(all.size(), clusters);
                 }
@@ -351,9 +351,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
     private void fill(List<String> endpoints) throws IOException, InterruptedException {
         try (WorkProgress count = begin("filling " + endpoints.size() + " of the stores")) {
             for (int i = 0; i < endpoints.size(); i++) {
-                try (ClosedLoop load = new ClosedLoop(endpoints.get(i), 1)) {
-                    load.load(data, data.keySpace());
-                }
+                ClosedLoop.fill(endpoints.get(i), 1, data);
                 count.update(i + 1L, endpoints.size());
             }
         }

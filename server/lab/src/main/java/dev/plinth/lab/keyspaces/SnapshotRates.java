@@ -27,11 +27,9 @@ record SnapshotRates(String ctl, int megabytes) {
         Requests data =
                 Requests.of(megabytes * VALUES_PER_MEGABYTE, 1_000_000 / VALUES_PER_MEGABYTE);
         int keyspace = cluster.size() - 1;
-        String main = running.peers().getFirst().members().getFirst().endpoint();
+        String main = running.only().members().getFirst().endpoint();
         for (String endpoint : List.of(main, cluster.endpoint(keyspace))) {
-            try (ClosedLoop load = new ClosedLoop(endpoint, 1)) {
-                load.load(data, data.keySpace());
-            }
+            ClosedLoop.fill(endpoint, 1, data);
         }
         Path file = running.data().resolve("snapshot.db");
         String name = SharedCluster.name(keyspace);

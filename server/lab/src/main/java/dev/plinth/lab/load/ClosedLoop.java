@@ -64,6 +64,28 @@ public final class ClosedLoop implements AutoCloseable {
     }
 
     /**
+     * Connects without TLS, makes {@code total} single puts with {@code clients} clients, and
+     * disconnects.
+     */
+    public static LoadResult put(
+            String endpoint, int connections, Workload.Requests requests, int clients, long total)
+            throws IOException, InterruptedException {
+        try (ClosedLoop loop = new ClosedLoop(endpoint, connections)) {
+            return loop.run(Workload.PUT, requests, clients, total);
+        }
+    }
+
+    /**
+     * Connects without TLS, stores every key of the key space with {@link #load}, and disconnects.
+     */
+    public static void fill(String endpoint, int connections, Workload.Requests requests)
+            throws IOException, InterruptedException {
+        try (ClosedLoop loop = new ClosedLoop(endpoint, connections)) {
+            loop.load(requests, requests.keySpace());
+        }
+    }
+
+    /**
      * Makes {@code total} calls with {@code clients} clients.
      *
      * @throws IOException with the first error if every call failed

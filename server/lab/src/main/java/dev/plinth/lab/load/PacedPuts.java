@@ -9,6 +9,7 @@ import dev.plinth.walio.io.SystemClock;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -114,6 +115,18 @@ public final class PacedPuts implements AutoCloseable {
             phase.pending--;
             phase.completeIfDone();
         }
+    }
+
+    /**
+     * Lets the puts run for {@code settle}, so that earlier work can end, and then returns the
+     * results of a phase of this length.
+     */
+    public Latencies measurePhase(Duration settle, Duration length)
+            throws IOException, InterruptedException {
+        Thread.sleep(settle);
+        startPhase();
+        Thread.sleep(length);
+        return nextPhase();
     }
 
     /** Starts a phase, and forgets the puts before it. */

@@ -14,6 +14,7 @@ import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.restarts.SteadyLoad.Calls;
 import dev.plinth.lab.tables.ComparisonTable;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
+import dev.plinth.lab.tables.Rounds;
 import dev.plinth.lab.tables.RunsTable;
 import dev.plinth.lab.torture.cluster.MemberProgram;
 import java.io.IOException;
@@ -26,12 +27,6 @@ import java.util.Map;
 /** Compares what clients notice when the members of a cluster restart one by one. */
 public final class RestartsCommand extends PeerMeasurement {
     private static final int MEMBERS_MAX = 9;
-
-    /** Nothing compacts. */
-    private static final long QUOTA_BYTES = 32L << 30;
-
-    /** What kubeadm sets. */
-    private static final int SNAPSHOT_COUNT = 10_000;
 
     /** So that the first restart meets connections that are in use. */
     private static final Duration LEAD_TIME = Duration.ofSeconds(2);
@@ -82,8 +77,8 @@ public final class RestartsCommand extends PeerMeasurement {
         super(console);
         conditions = Conditions.of(flags);
         peerFlags = new PeerFlags(flags, conditions);
-        peerFlags.addUnlessGiven("--quota-backend-bytes", QUOTA_BYTES);
-        peerFlags.addUnlessGiven("--snapshot-count", SNAPSHOT_COUNT);
+        peerFlags.raiseQuota();
+        peerFlags.useKubeadmSnapshotCount();
         load = GoLoad.of(flags, flags.count("val-size", 0));
         sizes = flags.counts("members", 1, MEMBERS_MAX);
         ways = flags.choices("by", Way.values(), PeerMeasurement::word);
@@ -125,7 +120,7 @@ public final class RestartsCommand extends PeerMeasurement {
                                         "pause-seconds",
                                         10,
                                         "Wait after each restart by SIGTERM, and after the last take-over"));
-        return runs(command, console, RestartsCommand::new).ownFlagsOnly().strict();
+        return runs(command, console, RestartsCommand::new);
     }
 
     @Override
@@ -136,14 +131,12 @@ public final class RestartsCommand extends PeerMeasurement {
                             .formatted(
                                     SteadyLoad.TITLE,
                                     load.valueBytes(),
-                                    members == 1 ? "1 member" : members + " members",
+                                    membersText(members),
                                     conditions.title());
             List<ComparisonTable<Run>> tables = new ArrayList<>();
             for (int number = 1; number <= runs; number++) {
                 String which = "run " + number + " of " + runs;
-                tables.add(
-                        new ComparisonTable<>(title + which, Run.FIGURES, runAll(members, number)));
-                print(tables.getLast().text());
+                tables.add(print(title + which, Run.FIGURES, runAll(members, number)));
             }
             if (runs > 1) {
                 print(new RunsTable<>(title + runs + " runs", tables).text());
@@ -155,8 +148,7 @@ public final class RestartsCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         Map<String, List<Run>> results = new LinkedHashMap<>();
         peerFlags.names().forEach(name -> results.put(name, List.of()));
-        // No server always comes first, or always finds what another left to the disk.
-        for (String name : number % 2 == 1 ? peerFlags.names() : peerFlags.names().reversed()) {
+        for (String name : Rounds.orderOfRun(peerFlags.names(), number)) {
             results.put(name, List.of(runOne(name, members)));
         }
         return results;
@@ -168,8 +160,8 @@ public final class RestartsCommand extends PeerMeasurement {
                         && MemberProgram.of(name, MemberProgram.words(peerFlags.command(name)))
                                 .has("--take-over");
         progress(name + " starts");
-        try (PeerFlags.Running running = peerFlags.start(List.of(name), members)) {
-            PeerCluster peer = running.peers().getFirst();
+        try (PeerFlags.Running running = peerFlags.startAlone(name, members)) {
+            PeerCluster peer = running.only();
             load.fill(peer);
             SteadyLoad steady = new SteadyLoad(load, peer);
             if (warmUp.isPositive()) {

@@ -1,0 +1,77 @@
+package dev.plinth.lab.tables;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+
+/**
+ * Repeats a measurement, and collects the results for a {@link ComparisonTable}. Each round
+ * measures every column of the table once, so that a change of the machine's speed affects all
+ * columns. A column is usually one of the compared servers.
+ */
+public final class Rounds {
+    private Rounds() {}
+
+    /**
+     * The round that is being measured.
+     *
+     * @param number 1 for the first round that counts; 0 for a warm-up
+     * @param count of the rounds that count
+     */
+    public record Round(int number, int count) {
+        public boolean isWarmUp() {
+            return number == 0;
+        }
+
+        /** Such as "round 2 of 5", for a line of progress. */
+        public String text() {
+            return "round " + number + " of " + count;
+        }
+    }
+
+    /** Measures one column once. */
+    @FunctionalInterface
+    public interface Step<C, T> {
+        T measure(C column, Round round) throws IOException, InterruptedException;
+    }
+
+    /**
+     * Measures {@code count} rounds. Returns the results by the names of the columns, in their
+     * order.
+     */
+    public static <C, T> Map<String, List<T>> measure(
+            int count, List<C> columns, Function<C, String> name, Step<C, T> step)
+            throws IOException, InterruptedException {
+        Map<String, List<T>> results = new LinkedHashMap<>();
+        for (int number = 1; number <= count; number++) {
+            for (C column : columns) {
+                T result = step.measure(column, new Round(number, count));
+                results.computeIfAbsent(name.apply(column), _ -> new ArrayList<>()).add(result);
+            }
+        }
+        return results;
+    }
+
+    /** Like {@link #measure}, but begins with a round 0, whose results it drops. */
+    public static <C, T> Map<String, List<T>> measureAfterWarmUp(
+            int count, List<C> columns, Function<C, String> name, Step<C, T> step)
+            throws IOException, InterruptedException {
+        for (C column : columns) {
+            var _ = step.measure(column, new Round(0, count));
+        }
+        return measure(count, columns, name, step);
+    }
+
+    /**
+     * The order of the servers in one of the separate runs of a {@link RunsTable}. It alternates,
+     * so that no server always comes first, or always finds what another left to the disk.
+     *
+     * @param run 1 for the first
+     */
+    public static List<String> orderOfRun(List<String> names, int run) {
+        return run % 2 == 1 ? names : names.reversed();
+    }
+}
