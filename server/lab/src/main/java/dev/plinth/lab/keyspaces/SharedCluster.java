@@ -21,12 +21,14 @@ final class SharedCluster implements AutoCloseable {
     private static final Duration LIMIT = Duration.ofMinutes(3);
 
     /** Longer than a keyspace needs to store its last put and to come to rest. */
-    private static final Duration REST = Duration.ofSeconds(6);
+    private static final Duration QUIESCENCE_TIME = Duration.ofSeconds(6);
 
     /** A member that has restarted gets its share of the leaders after half a minute. */
     private static final Duration SPREADING_LIMIT = Duration.ofSeconds(90);
 
-    /** So many leaders too many are gone within one {@link #REST}, if they move at all. */
+    /**
+     * So many leaders too many are gone within one {@link #QUIESCENCE_TIME}, if they move at all.
+     */
     private static final int SURPLUS_LEADERS_MAX = 32;
 
     private static final Duration POLL = Duration.ofSeconds(2);
@@ -178,7 +180,7 @@ final class SharedCluster implements AutoCloseable {
                 && end - System.nanoTime() > 0) {
             PeerMeasurement.runFor(POLL);
         }
-        PeerMeasurement.runFor(REST);
+        PeerMeasurement.runFor(QUIESCENCE_TIME);
         return leaderships();
     }
 

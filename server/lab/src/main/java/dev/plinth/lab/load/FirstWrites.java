@@ -89,8 +89,9 @@ public final class FirstWrites implements AutoCloseable {
         try {
             return round.complete.get(limit.toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            String rest = loop.group().submit(round::rest).syncUninterruptibly().getNow();
-            throw new IOException("after " + limit.toSeconds() + " s, " + rest, e);
+            String missingStores =
+                    loop.group().submit(round::missingStores).syncUninterruptibly().getNow();
+            throw new IOException("after " + limit.toSeconds() + " s, " + missingStores, e);
         } finally {
             ticks.cancel(false);
         }
@@ -133,7 +134,7 @@ public final class FirstWrites implements AutoCloseable {
             }
         }
 
-        String rest() {
+        String missingStores() {
             return (total - times.count())
                     + " of "
                     + total

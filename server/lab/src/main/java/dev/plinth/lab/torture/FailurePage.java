@@ -28,7 +28,7 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
         RoundPlan plan = result.plan();
         StringBuilder body = new StringBuilder();
         body.append("<p>Traffic: ")
-                .append(plan.shape().word())
+                .append(plan.trafficKind().word())
                 .append("; ")
                 .append(HtmlPage.escape(plan.limits().toString()))
                 .append(".</p>\n<p>The same faults again: <code>")

@@ -19,7 +19,7 @@ import java.util.random.RandomGenerator;
  * @param number 1 for the first
  * @param members all of them, including the replicas
  * @param replicas how many of the last members are replicas
- * @param foreigners indexes of the members that run another program
+ * @param foreignMembers indexes of the members that run another program
  * @param smallDisk index of the member whose disk can be filled, or {@link TortureCluster#NONE}
  * @param freezesDisks whether the disks of the other members can be frozen
  * @param isSecure whether clients and peers use TLS
@@ -28,9 +28,9 @@ record RoundPlan(
         int number,
         int members,
         int replicas,
-        TrafficKind shape,
+        TrafficKind trafficKind,
         MemberLimits limits,
-        Set<Integer> foreigners,
+        Set<Integer> foreignMembers,
         List<Fault> faults,
         int smallDisk,
         boolean freezesDisks,
@@ -65,7 +65,7 @@ record RoundPlan(
     record Choices(
             List<Integer> members,
             int replicas,
-            List<TrafficKind> shapes,
+            List<TrafficKind> trafficKinds,
             Set<Fault.Kind> faults,
             boolean isSecure) {}
 
@@ -75,17 +75,19 @@ record RoundPlan(
      * @param length how long clients make calls
      */
     static RoundPlan draw(
-            long seed, int number, Choices choices, Duration length, boolean hasForeigners) {
+            long seed, int number, Choices choices, Duration length, boolean hasForeignMembers) {
         SplittableRandom random = new SplittableRandom(seed + number * SEED_STEP);
         int index = number - 1;
-        List<TrafficKind> shapes = choices.shapes();
+        List<TrafficKind> trafficKinds = choices.trafficKinds();
         List<Integer> sizes = choices.members();
-        TrafficKind shape = shapes.get(index % shapes.size());
+        TrafficKind trafficKind = trafficKinds.get(index % trafficKinds.size());
         // Takes the sizes in turn, and gets to every pair of traffic and size.
-        int voters = sizes.get((index % shapes.size() + index / shapes.size()) % sizes.size());
+        int voters =
+                sizes.get(
+                        (index % trafficKinds.size() + index / trafficKinds.size()) % sizes.size());
         int members = voters + choices.replicas();
         MemberLimits limits = MemberLimits.draw(random.split());
-        Set<Integer> foreigners = foreigners(voters, hasForeigners, random.split());
+        Set<Integer> foreignMembers = foreignMembers(voters, hasForeignMembers, random.split());
         long trafficSeed = random.nextLong();
         List<Fault.Kind> kinds =
                 choices.faults().stream()
@@ -97,9 +99,9 @@ record RoundPlan(
                 number,
                 members,
                 choices.replicas(),
-                shape,
+                trafficKind,
                 limits,
-                foreigners,
+                foreignMembers,
                 faults(kinds, members, voters, smallDisk, length, random.split()),
                 kinds.contains(Fault.Kind.FULL_DISK) ? smallDisk : TortureCluster.NONE,
                 kinds.contains(Fault.Kind.HUNG_DISK),
@@ -108,7 +110,8 @@ record RoundPlan(
     }
 
     /** A minority of the members, but at least one if there are several. */
-    private static Set<Integer> foreigners(int members, boolean isWanted, RandomGenerator random) {
+    private static Set<Integer> foreignMembers(
+            int members, boolean isWanted, RandomGenerator random) {
         if (!isWanted || members == 1) {
             return Set.of();
         }

@@ -70,7 +70,7 @@ final class StoreRun implements AutoCloseable {
      * @param steady those that stay with one member
      * @param roamers those that change members after each call
      */
-    record Crowd(int steady, int roamers, int handovers) {}
+    record ClientCounts(int steady, int roamers, int handovers) {}
 
     private final List<StoreAccess> members;
     private final Shared shared;
@@ -78,10 +78,10 @@ final class StoreRun implements AutoCloseable {
     private final Violations violations;
     private final SplittableRandom random;
     private final ChangeLog log;
-    private final TrafficContext stage;
+    private final TrafficContext context;
     private final List<RecordingClient> callers = new ArrayList<>();
     private final List<PlinthClient> clients = new ArrayList<>();
-    private final List<ChangeWatcher> historians = new ArrayList<>();
+    private final List<ChangeWatcher> watchers = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
     private final Traffic traffic;
     private final Traffic leases;
@@ -92,7 +92,7 @@ final class StoreRun implements AutoCloseable {
 
     StoreRun(
             List<StoreAccess> members,
-            TrafficKind shape,
+            TrafficKind trafficKind,
             Shared shared,
             Violations violations,
             SplittableRandom random) {
@@ -102,7 +102,7 @@ final class StoreRun implements AutoCloseable {
         this.violations = violations;
         this.random = random;
         this.log = new ChangeLog(violations);
-        this.stage =
+        this.context =
                 new TrafficContext(
                         members,
                         shared.limits(),
@@ -111,13 +111,13 @@ final class StoreRun implements AutoCloseable {
                         shared.disturbances(),
                         clock,
                         this::caller);
-        this.traffic = shape.traffic(stage);
+        this.traffic = trafficKind.traffic(context);
         // Leases must hold under any load.
-        this.leases = new LeaseTraffic(stage, LeaseTraffic.Habit.STEADY);
+        this.leases = new LeaseTraffic(context, LeaseTraffic.Usage.STEADY);
     }
 
-    TrafficContext stage() {
-        return stage;
+    TrafficContext context() {
+        return context;
     }
 
     Traffic traffic() {
@@ -125,25 +125,26 @@ final class StoreRun implements AutoCloseable {
     }
 
     /** Starts the watchers and the clients. Returns the number of clients. */
-    int start(Crowd crowd) {
+    int start(ClientCounts counts) {
         if (shared.rate() > 0) {
-            int roaming = members.size() > 1 ? crowd.roamers() + crowd.handovers() : 0;
+            int roaming = members.size() > 1 ? counts.roamers() + counts.handovers() : 0;
             pauseNanos =
-                    TimeUnit.SECONDS.toNanos(crowd.steady() + members.size() + roaming)
+                    TimeUnit.SECONDS.toNanos(counts.steady() + members.size() + roaming)
                             / shared.rate();
         }
         for (StoreAccess member : members) {
-            historians.add(new ChangeWatcher(member, log, violations, clock));
+            watchers.add(new ChangeWatcher(member, log, violations, clock));
         }
-        startCallers(traffic, crowd.steady());
+        startCallers(traffic, counts.steady());
         startCallers(leases, members.size());
         if (members.size() > 1) {
-            List<EndpointPicker.Stop> stops = new ArrayList<>();
+            List<EndpointPicker.Endpoint> endpoints = new ArrayList<>();
             for (StoreAccess member : members) {
-                stops.add(new EndpointPicker.Stop(member.name(), connect(member, CALL_LIMIT)));
+                endpoints.add(
+                        new EndpointPicker.Endpoint(member.name(), connect(member, CALL_LIMIT)));
             }
-            startRoamers(stops, traffic, crowd.roamers());
-            startRoamers(stops, new HandoverTraffic(stage), crowd.handovers());
+            startRoamers(endpoints, traffic, counts.roamers());
+            startRoamers(endpoints, new HandoverTraffic(context), counts.handovers());
         }
         return threads.size();
     }
@@ -158,9 +159,9 @@ final class StoreRun implements AutoCloseable {
         }
     }
 
-    private void startRoamers(List<EndpointPicker.Stop> stops, Traffic traffic, int count) {
+    private void startRoamers(List<EndpointPicker.Endpoint> endpoints, Traffic traffic, int count) {
         for (int i = 0; i < count; i++) {
-            RecordingClient caller = caller(stops);
+            RecordingClient caller = caller(endpoints);
             threads.add(Thread.ofVirtual().start(() -> call(caller, traffic)));
         }
     }
@@ -173,14 +174,14 @@ final class StoreRun implements AutoCloseable {
     }
 
     private RecordingClient caller(StoreAccess member, PlinthClient client) {
-        return caller(List.of(new EndpointPicker.Stop(member.name(), client)));
+        return caller(List.of(new EndpointPicker.Endpoint(member.name(), client)));
     }
 
-    private synchronized RecordingClient caller(List<EndpointPicker.Stop> stops) {
+    private synchronized RecordingClient caller(List<EndpointPicker.Endpoint> endpoints) {
         RecordingClient caller =
                 new RecordingClient(
                         shared.callers().incrementAndGet(),
-                        new EndpointPicker(stops),
+                        new EndpointPicker(endpoints),
                         random.split(),
                         clock);
         callers.add(caller);
@@ -219,7 +220,7 @@ final class StoreRun implements AutoCloseable {
         }
         for (StoreAccess member : members) {
             if (!member.awaitServing(QUIET_LIMIT)) {
-                stage.broken(
+                context.broken(
                         "every member comes back",
                         "%s does not serve although all faults are over; its log ends with\n%s"
                                 .formatted(member, member.member().endOfLog()));
@@ -301,7 +302,7 @@ final class StoreRun implements AutoCloseable {
         }
     }
 
-    /** What {@link #judge} has looked at. */
+    /** What {@link #checkHistory} has looked at. */
     record Verdict(List<Operation> operations, long revisions, int lateWrites, long latestNanos) {}
 
     /**
@@ -309,7 +310,7 @@ final class StoreRun implements AutoCloseable {
      *
      * @param mayBeFull whether writes may be refused for lack of space without a fault
      */
-    Verdict judge(boolean mayBeFull) {
+    Verdict checkHistory(boolean mayBeFull) {
         List<Operation> operations = new ArrayList<>();
         callers.forEach(caller -> operations.addAll(caller.history()));
         StoreCheck check = new StoreCheck(log, operations, violations);
@@ -322,7 +323,7 @@ final class StoreRun implements AutoCloseable {
     public void close() {
         stop();
         traffic.close();
-        historians.forEach(ChangeWatcher::close);
+        watchers.forEach(ChangeWatcher::close);
         clients.forEach(PlinthClient::close);
     }
 }

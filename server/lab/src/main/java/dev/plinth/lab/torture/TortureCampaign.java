@@ -34,7 +34,7 @@ final class TortureCampaign {
     private static final long FREE_BYTES_MIN = 2L << 30;
 
     private final Settings settings;
-    private final ShutdownCleanup interruption;
+    private final ShutdownCleanup cleanup;
     private final Availability availability = new Availability();
     private long calls;
     private long withoutResponse;
@@ -77,7 +77,7 @@ final class TortureCampaign {
                     new RoundPlan.Choices(
                             choices.members(),
                             choices.replicas(),
-                            choices.shapes(),
+                            choices.trafficKinds(),
                             others,
                             choices.isSecure()),
                     features,
@@ -89,9 +89,9 @@ final class TortureCampaign {
         }
     }
 
-    TortureCampaign(Settings settings, ShutdownCleanup interruption) {
+    TortureCampaign(Settings settings, ShutdownCleanup cleanup) {
         this.settings = settings;
-        this.interruption = interruption;
+        this.cleanup = cleanup;
     }
 
     /**
@@ -144,9 +144,9 @@ final class TortureCampaign {
         if (settings.rounds() > 0) {
             return ROUND_MAX;
         }
-        int shapesLeft = Math.max(1, settings.choices().shapes().size() - rounds);
+        int kindsLeft = Math.max(1, settings.choices().trafficKinds().size() - rounds);
         Duration length =
-                Duration.ofNanos(nanosLeft / shapesLeft)
+                Duration.ofNanos(nanosLeft / kindsLeft)
                         .minus(OVERHEAD)
                         .truncatedTo(ChronoUnit.SECONDS);
         return length.compareTo(ROUND_MIN) < 0
@@ -166,7 +166,7 @@ final class TortureCampaign {
         List<MemberProgram> programs = new ArrayList<>();
         for (int i = 0; i < plan.members(); i++) {
             programs.add(
-                    plan.foreigners().contains(i)
+                    plan.foreignMembers().contains(i)
                             ? settings.foreign().get(number % settings.foreign().size())
                             : settings.program());
         }
@@ -175,26 +175,26 @@ final class TortureCampaign {
                         Locale.ROOT,
                         "round %d: %s, %d members%s%s, %d s; %s",
                         number,
-                        plan.shape().word(),
+                        plan.trafficKind().word(),
                         plan.members(),
                         plan.replicas() == 0
                                 ? ""
                                 : " (the last " + plan.replicas() + " without a vote)",
-                        plan.foreigners().isEmpty()
+                        plan.foreignMembers().isEmpty()
                                 ? ""
                                 : " " + programs.stream().map(MemberProgram::name).toList(),
                         length.toSeconds(),
                         plan.limits()));
         // Delete what an earlier run with the same seed left behind.
         Folders.delete(folder(number));
-        interruption.deleteAtEnd(folder(number));
+        cleanup.deleteAtEnd(folder(number));
         try {
             return new TortureRound(
                             plan, settings.features(), folder(number), length, reaper, this::say)
                     .run(programs);
         } finally {
-            interruption.blockIfEnding();
-            interruption.deleteAtEnd(null);
+            cleanup.blockIfEnding();
+            cleanup.deleteAtEnd(null);
         }
     }
 
@@ -279,6 +279,6 @@ final class TortureCampaign {
     }
 
     private void say(String line) {
-        interruption.say(line);
+        cleanup.say(line);
     }
 }

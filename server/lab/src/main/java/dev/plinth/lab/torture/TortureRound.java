@@ -117,10 +117,10 @@ final class TortureRound {
     /**
      * The keyspaces that last for a round, and get traffic like the main store.
      *
-     * @param shapes each takes the one after that of the previous store
+     * @param trafficKinds each takes the one after that of the previous store
      * @param launcher the path of {@code plinth}
      */
-    record Keyspaces(int count, List<TrafficKind> shapes, String launcher) {}
+    record Keyspaces(int count, List<TrafficKind> trafficKinds, String launcher) {}
 
     TortureRound(
             RoundPlan plan,
@@ -211,17 +211,17 @@ final class TortureRound {
                         new AtomicInteger(),
                         features.rate(),
                         e -> failure = e);
-        List<StoreAccess> ways = cluster.members().stream().map(TortureMember::main).toList();
-        StoreRun main = new StoreRun(ways, plan.shape(), shared, violations, random);
+        List<StoreAccess> accesses = cluster.members().stream().map(TortureMember::main).toList();
+        StoreRun main = new StoreRun(accesses, plan.trafficKind(), shared, violations, random);
         stores.add(main);
         boolean hasRecovered;
-        try (BackupCheck backup = backupCheck(main.stage(), cluster.automation());
+        try (BackupCheck backup = backupCheck(main.context(), cluster.automation());
                 Prober prober = new Prober(cluster.voters(), this::now, shared.onBug())) {
-            int clients = Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * ways.size());
+            int clients = Math.max(CLIENTS_MIN, CLIENTS_PER_MEMBER * accesses.size());
             watchMemory(
                     cluster,
                     main.traffic(),
-                    main.start(new StoreRun.Crowd(clients, ROAMERS, HANDOVER_CLIENTS)));
+                    main.start(new StoreRun.ClientCounts(clients, ROAMERS, HANDOVER_CLIENTS)));
             if (keyspaces != null) {
                 startKeyspaces(keyspaces, lasting, shared);
             }
@@ -237,19 +237,19 @@ final class TortureRound {
             probes = prober.finish();
             hasRecovered = settle(cluster, keyspaces);
             if (hasRecovered) {
-                checkAutomation(main.stage(), backup);
+                checkAutomation(main.context(), backup);
             }
         } finally {
             isStopping = true;
             stores.forEach(StoreRun::close);
             stores.stream()
                     .skip(1)
-                    .forEach(each -> each.stage().members().forEach(StoreAccess::close));
+                    .forEach(each -> each.context().members().forEach(StoreAccess::close));
         }
         for (StoreRun store : stores) {
             // Keyspaces refuse writes before the disk is full.
             verdicts.add(
-                    store.judge(
+                    store.checkHistory(
                             store == main
                                     ? features.hasAutopilot()
                                     : plan.smallDisk() != TortureCluster.NONE));
@@ -260,24 +260,28 @@ final class TortureRound {
     private void startKeyspaces(
             KeyspaceRound keyspaces, List<ActiveKeyspace> lasting, StoreRun.Shared shared) {
         Keyspaces wanted = Objects.requireNonNull(features.keyspaces());
-        List<TrafficKind> shapes = wanted.shapes();
+        List<TrafficKind> trafficKinds = wanted.trafficKinds();
         for (ActiveKeyspace keyspace : lasting) {
-            List<StoreAccess> ways =
+            List<StoreAccess> accesses =
                     keyspace.members().stream().map(each -> each.access(keyspace.port())).toList();
-            TrafficKind shape =
-                    shapes.get((shapes.indexOf(plan.shape()) + stores.size()) % shapes.size());
-            progress.accept("          keyspace %s: %s".formatted(keyspace.name(), shape.word()));
+            TrafficKind trafficKind =
+                    trafficKinds.get(
+                            (trafficKinds.indexOf(plan.trafficKind()) + stores.size())
+                                    % trafficKinds.size());
+            progress.accept(
+                    "          keyspace %s: %s".formatted(keyspace.name(), trafficKind.word()));
             StoreRun store =
                     new StoreRun(
-                            ways,
-                            shape,
+                            accesses,
+                            trafficKind,
                             shared,
                             violations.inKeyspace(keyspace.name()),
                             random.split());
             stores.add(store);
             var _ =
                     store.start(
-                            new StoreRun.Crowd(KEYSPACE_CLIENTS_PER_MEMBER * ways.size(), 2, 1));
+                            new StoreRun.ClientCounts(
+                                    KEYSPACE_CLIENTS_PER_MEMBER * accesses.size(), 2, 1));
         }
         keyspaces.start(wanted.launcher(), reaper, random.split(), shared.onBug());
     }
@@ -310,18 +314,19 @@ final class TortureRound {
         }
     }
 
-    private @Nullable BackupCheck backupCheck(TrafficContext stage, AutomationSettings automation) {
+    private @Nullable BackupCheck backupCheck(
+            TrafficContext context, AutomationSettings automation) {
         BackupFolder backup = automation.backup();
         String tool = features.backupTool();
         return backup == null || tool == null
                 ? null
-                : new BackupCheck(stage, backup, tool, reaper, folder, random.split());
+                : new BackupCheck(context, backup, tool, reaper, folder, random.split());
     }
 
-    private void checkAutomation(TrafficContext stage, @Nullable BackupCheck backup)
+    private void checkAutomation(TrafficContext context, @Nullable BackupCheck backup)
             throws IOException, InterruptedException {
         if (features.hasAutopilot()) {
-            progress.accept("          autopilot: " + new AutopilotCheck(stage).checkTurns());
+            progress.accept("          autopilot: " + new AutopilotCheck(context).checkTurns());
         }
         if (backup != null) {
             progress.accept("          backup: " + backup.check());
@@ -377,7 +382,7 @@ final class TortureRound {
         if (!isQuiet) {
             return false;
         }
-        TrafficContext main = stores.getFirst().stage();
+        TrafficContext main = stores.getFirst().context();
         if (features.hasAutopilot()) {
             new AutopilotCheck(main).awaitRoom();
         }
@@ -390,12 +395,12 @@ final class TortureRound {
         return isComplete;
     }
 
-    private static void checkReplicas(TortureCluster cluster, TrafficContext stage) {
+    private static void checkReplicas(TortureCluster cluster, TrafficContext context) {
         for (TortureMember replica : cluster.replicas()) {
             PlinthClient client =
                     replica.client().with(CallOptions.DEFAULT.withDeadline(StoreRun.QUIET_LIMIT));
             if (!client.maintenance().status().isLearner()) {
-                stage.broken("a replica is not promoted", replica + " has a vote");
+                context.broken("a replica is not promoted", replica + " has a vote");
             }
         }
     }

@@ -114,8 +114,8 @@ public final class TortureTool {
                 .does(this::torture);
     }
 
-    private static String words(TrafficKind[] shapes) {
-        return String.join(",", Arrays.stream(shapes).map(TrafficKind::word).toList());
+    private static String words(TrafficKind[] trafficKinds) {
+        return String.join(",", Arrays.stream(trafficKinds).map(TrafficKind::word).toList());
     }
 
     private static String words(Fault.Kind[] kinds) {
@@ -160,7 +160,7 @@ public final class TortureTool {
                 new RoundPlan.Choices(
                         members(flags),
                         replicas(flags, program, peers),
-                        shapes(flags),
+                        trafficKinds(flags),
                         kinds(flags),
                         flags.isOn("tls")),
                 features(flags, program, folder),
@@ -213,7 +213,7 @@ public final class TortureTool {
         }
         return count == 0
                 ? null
-                : new TortureRound.Keyspaces((int) count, shapes(flags), launcher());
+                : new TortureRound.Keyspaces((int) count, trafficKinds(flags), launcher());
     }
 
     private boolean canLimitDisks(Path folder) {
@@ -320,17 +320,17 @@ public final class TortureTool {
         return (int) replicas;
     }
 
-    private static List<TrafficKind> shapes(ParsedFlags flags) throws ToolFailure {
-        List<TrafficKind> shapes = new ArrayList<>();
+    private static List<TrafficKind> trafficKinds(ParsedFlags flags) throws ToolFailure {
+        List<TrafficKind> trafficKinds = new ArrayList<>();
         for (String word : flags.texts("traffic")) {
-            shapes.add(
+            trafficKinds.add(
                     Arrays.stream(TrafficKind.values())
-                            .filter(shape -> shape.word().equals(word))
+                            .filter(trafficKind -> trafficKind.word().equals(word))
                             .findFirst()
                             .orElseThrow(
                                     () -> unknown("traffic", word, words(TrafficKind.values()))));
         }
-        return shapes;
+        return trafficKinds;
     }
 
     private static Set<Fault.Kind> kinds(ParsedFlags flags) throws ToolFailure {

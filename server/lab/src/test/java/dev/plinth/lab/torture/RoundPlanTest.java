@@ -47,7 +47,7 @@ class RoundPlanTest {
         Set<Fault.Kind> kinds = EnumSet.noneOf(Fault.Kind.class);
         for (int number = 1; number <= 21; number++) {
             RoundPlan plan = draw(7, number, 60);
-            pairs.add(plan.shape() + " " + plan.members());
+            pairs.add(plan.trafficKind() + " " + plan.members());
             plan.faults().forEach(fault -> kinds.add(fault.kind()));
         }
         assertThat(pairs).hasSize(21);
@@ -62,7 +62,7 @@ class RoundPlanTest {
                     .allMatch(fault -> fault.kind().membersMin() <= plan.members())
                     .allMatch(fault -> fault.victim() < plan.members())
                     .allMatch(fault -> fault.length().compareTo(Duration.ofSeconds(30)) <= 0);
-            assertThat(plan.foreigners().size()).isLessThanOrEqualTo((plan.members() - 1) / 2);
+            assertThat(plan.foreignMembers().size()).isLessThanOrEqualTo((plan.members() - 1) / 2);
         }
     }
 }

@@ -18,10 +18,10 @@ public final class AutopilotCheck {
     private static final Duration LIMIT = Duration.ofMinutes(3);
     private static final long RETRY_MILLIS = 250;
 
-    private final TrafficContext stage;
+    private final TrafficContext context;
 
-    public AutopilotCheck(TrafficContext stage) {
-        this.stage = stage;
+    public AutopilotCheck(TrafficContext context) {
+        this.context = context;
     }
 
     /**
@@ -29,8 +29,8 @@ public final class AutopilotCheck {
      * compacts, as the clients of a cluster must.
      */
     public void awaitRoom() throws InterruptedException {
-        long end = stage.clock().getAsLong() + LIMIT.toNanos();
-        for (StoreAccess member : stage.members()) {
+        long end = context.clock().getAsLong() + LIMIT.toNanos();
+        for (StoreAccess member : context.members()) {
             while (true) {
                 try {
                     compact(member.client());
@@ -43,8 +43,8 @@ public final class AutopilotCheck {
                                                     Bytes.EMPTY));
                     break;
                 } catch (EtcdException e) {
-                    if (stage.clock().getAsLong() > end) {
-                        stage.broken(
+                    if (context.clock().getAsLong() > end) {
+                        context.broken(
                                 "a cluster with --autopilot needs no person",
                                 "%s accepts no write although all faults are over: %s; its log ends with\n%s"
                                         .formatted(
@@ -61,7 +61,7 @@ public final class AutopilotCheck {
 
     private void compact(PlinthClient client) {
         try {
-            var _ = client.kv().compact(stage.log().last(), false);
+            var _ = client.kv().compact(context.log().last(), false);
         } catch (EtcdException _) {
             // It is compacted already, or the next attempt will do it.
         }
@@ -70,7 +70,7 @@ public final class AutopilotCheck {
     /** Reads the members' logs. Returns what the autopilots have done, for people. */
     public String checkTurns() throws IOException {
         ActionLog actions = new ActionLog();
-        for (StoreAccess member : stage.members()) {
+        for (StoreAccess member : context.members()) {
             // A killed process may have left half a character.
             try (Stream<String> lines =
                     Files.lines(member.member().logFile(), StandardCharsets.ISO_8859_1)) {
@@ -78,7 +78,7 @@ public final class AutopilotCheck {
                 actions.read(member.name(), lines.filter(line -> !line.contains("\"keyspace\":")));
             }
         }
-        actions.overlaps().forEach(text -> stage.broken("autopilots act one at a time", text));
+        actions.overlaps().forEach(text -> context.broken("autopilots act one at a time", text));
         return actions.summary();
     }
 }

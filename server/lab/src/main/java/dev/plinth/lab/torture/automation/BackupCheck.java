@@ -54,7 +54,7 @@ public final class BackupCheck implements AutoCloseable {
         }
     }
 
-    private final TrafficContext stage;
+    private final TrafficContext context;
     private final BackupFolder backup;
     private final String launcher;
     private final ProcessReaper reaper;
@@ -70,13 +70,13 @@ public final class BackupCheck implements AutoCloseable {
      * @param folder for the restored files
      */
     public BackupCheck(
-            TrafficContext stage,
+            TrafficContext context,
             BackupFolder backup,
             String launcher,
             ProcessReaper reaper,
             Path folder,
             RandomGenerator random) {
-        this.stage = stage;
+        this.context = context;
         this.backup = backup;
         this.launcher = launcher;
         this.reaper = reaper;
@@ -86,7 +86,7 @@ public final class BackupCheck implements AutoCloseable {
     }
 
     private void sample() {
-        List<StoreAccess> members = stage.members();
+        List<StoreAccess> members = context.members();
         boolean hasKey = false;
         try {
             while (true) {
@@ -125,11 +125,11 @@ public final class BackupCheck implements AutoCloseable {
      */
     public String check() throws IOException, InterruptedException {
         close();
-        long last = stage.log().last();
+        long last = context.log().last();
         try {
             List<Range> ranges = awaitRevision(last);
             if (ranges.stream().noneMatch(range -> range.last() >= last)) {
-                stage.broken(
+                context.broken(
                         HEALS,
                         String.format(
                                 Locale.ROOT,
@@ -139,16 +139,16 @@ public final class BackupCheck implements AutoCloseable {
             }
             return compareSome(ranges);
         } catch (ToolFailed e) {
-            stage.broken("what the backup lists can be restored", String.valueOf(e.getMessage()));
+            context.broken("what the backup lists can be restored", String.valueOf(e.getMessage()));
             return "failed";
         }
     }
 
     private List<Range> awaitRevision(long revision)
             throws IOException, InterruptedException, ToolFailed {
-        long end = stage.clock().getAsLong() + LIMIT.toNanos();
+        long end = context.clock().getAsLong() + LIMIT.toNanos();
         while (true) {
-            boolean isLate = stage.clock().getAsLong() > end;
+            boolean isLate = context.clock().getAsLong() > end;
             // The metric is only a hint that saves starting the tool.
             if (isLate || isReported(revision)) {
                 List<Range> ranges = ranges();
@@ -161,7 +161,7 @@ public final class BackupCheck implements AutoCloseable {
     }
 
     private boolean isReported(long revision) {
-        for (StoreAccess member : stage.members()) {
+        for (StoreAccess member : context.members()) {
             try {
                 if (member.member().metrics().getOrDefault("plinth_backup_revision", 0.0)
                         >= revision) {
@@ -242,7 +242,7 @@ public final class BackupCheck implements AutoCloseable {
         if (isOtherMoment || restored.equals(sample)) {
             Files.delete(file);
         } else {
-            stage.broken(
+            context.broken(
                     SAME_HASH,
                     "the cluster had %s, and %s has %s".formatted(sample, file, restored));
         }

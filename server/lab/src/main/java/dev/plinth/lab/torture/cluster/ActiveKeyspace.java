@@ -35,8 +35,8 @@ public record ActiveKeyspace(KeyspaceEntry entry, List<TortureMember> members) {
 
     /** Null if this member serves it, and lists the cluster's members for it. */
     public @Nullable String flawAt(TortureMember member) {
-        try (PlinthClient main = member.visit(member.clientPort());
-                PlinthClient own = member.visit(port())) {
+        try (PlinthClient main = member.newClient(member.clientPort());
+                PlinthClient own = member.newClient(port())) {
             List<ClusterMember> replicas = own.cluster().members();
             List<ClusterMember> cluster = main.cluster().members();
             return follows(replicas, cluster)

@@ -256,7 +256,7 @@ public final class TortureCluster implements AutoCloseable {
         member.forget(++generation);
         member.start(cluster, "existing", flags(member));
         if (hasKeyspaces && !replicas().contains(member)) {
-            while (tryChange(member, Wish.VOTER) == null) {
+            while (tryChange(member, WantedState.VOTER) == null) {
                 Thread.sleep(RETRY_MILLIS);
             }
         }
@@ -269,7 +269,7 @@ public final class TortureCluster implements AutoCloseable {
     private void removeFromKeyspaces(TortureMember member)
             throws IOException, InterruptedException {
         long end = System.nanoTime() + DEAD_REMOVAL_LIMIT.toNanos();
-        while (tryChange(member, Wish.ABSENT) == null) {
+        while (tryChange(member, WantedState.ABSENT) == null) {
             if (System.nanoTime() - end > 0) {
                 member.startToLeave();
                 var _ = changedMembers(member, false);
@@ -312,7 +312,8 @@ public final class TortureCluster implements AutoCloseable {
     private List<ClusterMember> changedMembers(TortureMember member, boolean isWanted)
             throws InterruptedException {
         while (true) {
-            List<ClusterMember> now = tryChange(member, isWanted ? Wish.PRESENT : Wish.ABSENT);
+            List<ClusterMember> now =
+                    tryChange(member, isWanted ? WantedState.PRESENT : WantedState.ABSENT);
             if (now != null) {
                 return now;
             }
@@ -320,14 +321,14 @@ public final class TortureCluster implements AutoCloseable {
         }
     }
 
-    private enum Wish {
+    private enum WantedState {
         ABSENT,
         PRESENT,
         VOTER
     }
 
     /** Asks each other member once. Returns the list of members if it shows the change. */
-    private @Nullable List<ClusterMember> tryChange(TortureMember member, Wish wish) {
+    private @Nullable List<ClusterMember> tryChange(TortureMember member, WantedState wanted) {
         List<String> urls = List.of(member.peerUrl());
         for (TortureMember asked : members) {
             if (asked == member) {
@@ -341,15 +342,15 @@ public final class TortureCluster implements AutoCloseable {
                                 .filter(each -> each.peerUrls().containsAll(urls))
                                 .findFirst()
                                 .orElse(null);
-                if (found == null && wish != Wish.ABSENT) {
+                if (found == null && wanted != WantedState.ABSENT) {
                     var _ =
                             hasKeyspaces || replicas().contains(member)
                                     ? cluster.addLearner(urls)
                                     : cluster.add(urls);
-                } else if (found != null && wish == Wish.ABSENT) {
+                } else if (found != null && wanted == WantedState.ABSENT) {
                     // A removal from keyspaces takes a while to say why it does not go on.
                     var _ = (hasKeyspaces ? patient(asked) : cluster).remove(found.id());
-                } else if (found != null && wish == Wish.VOTER && found.isLearner()) {
+                } else if (found != null && wanted == WantedState.VOTER && found.isLearner()) {
                     var _ = patient(asked).promote(found.id());
                 } else {
                     lastRefusal = "";
@@ -365,7 +366,7 @@ public final class TortureCluster implements AutoCloseable {
 
     private static Cluster patient(TortureMember asked) {
         return asked.client()
-                .with(CallOptions.DEFAULT.withDeadline(TortureMember.VISIT_LIMIT))
+                .with(CallOptions.DEFAULT.withDeadline(TortureMember.CALL_LIMIT))
                 .cluster();
     }
 

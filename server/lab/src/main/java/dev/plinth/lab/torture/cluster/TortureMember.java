@@ -28,8 +28,8 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     /** More writes per second than any disk takes. */
     private static final int FULL_SPEED = 100_000_000;
 
-    /** For each call of a {@link #visit}. */
-    public static final Duration VISIT_LIMIT = Duration.ofSeconds(8);
+    /** For each call of a {@link #newClient}. */
+    public static final Duration CALL_LIMIT = Duration.ofSeconds(8);
 
     /** What the kernel, Plinth and etcd call it. */
     private static final String DISK_IS_FULL = "no space left on device";
@@ -119,8 +119,8 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     }
 
     /** A new client for a few calls at a port. */
-    public PlinthClient visit(int port) {
-        return clientBuilder(port).retry(RetryPolicy.NONE).defaultDeadline(VISIT_LIMIT).build();
+    public PlinthClient newClient(int port) {
+        return clientBuilder(port).retry(RetryPolicy.NONE).defaultDeadline(CALL_LIMIT).build();
     }
 
     private PlinthClient.Builder clientBuilder(int port) {

@@ -30,7 +30,7 @@ record EndCheck(ActiveKeyspace keyspace) {
     private @Nullable String writeAndCompare() {
         long revision = 0;
         for (TortureMember member : keyspace.members()) {
-            try (PlinthClient client = member.visit(keyspace.port())) {
+            try (PlinthClient client = member.newClient(keyspace.port())) {
                 Header header = client.kv().put(KEY, Bytes.EMPTY).header();
                 String id = MemberIds.text(header.clusterId());
                 if (!id.equals(keyspace.entry().id())) {
@@ -41,7 +41,7 @@ record EndCheck(ActiveKeyspace keyspace) {
         }
         List<String> hashes = new ArrayList<>();
         for (TortureMember member : keyspace.members()) {
-            try (PlinthClient client = member.visit(keyspace.port())) {
+            try (PlinthClient client = member.newClient(keyspace.port())) {
                 // The member has applied the revision once this returns.
                 var _ = client.kv().range(Range.key(KEY));
                 hashes.add(Integer.toUnsignedString(client.maintenance().hash(revision)));

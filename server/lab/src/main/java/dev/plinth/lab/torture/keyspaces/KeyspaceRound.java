@@ -38,10 +38,10 @@ public final class KeyspaceRound implements AutoCloseable {
     private final List<TortureMember> members;
     private final Path folder;
     private final LongSupplier clock;
-    private final OperatorLog journal;
+    private final OperatorLog operatorLog;
     private final FreePorts ports;
     private final List<ActiveKeyspace> lasting = new ArrayList<>();
-    private final Map<TortureMember, MemberResources> footprints = new HashMap<>();
+    private final Map<TortureMember, MemberResources> resourcesBefore = new HashMap<>();
     private final List<Tenant> tenants = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
     private final CountDownLatch stop = new CountDownLatch(1);
@@ -63,7 +63,7 @@ public final class KeyspaceRound implements AutoCloseable {
         this.members = members;
         this.folder = folder;
         this.clock = clock;
-        this.journal = new OperatorLog(folder, violations, clock);
+        this.operatorLog = new OperatorLog(folder, violations, clock);
         this.ports = FreePorts.reserve(count + (count + MORE_TENANTS) * Tenant.PORTS);
     }
 
@@ -83,7 +83,7 @@ public final class KeyspaceRound implements AutoCloseable {
             }
         }
         for (TortureMember member : members) {
-            footprints.put(member, MemberResources.of(member));
+            resourcesBefore.put(member, MemberResources.of(member));
         }
         return List.copyOf(lasting);
     }
@@ -115,7 +115,7 @@ public final class KeyspaceRound implements AutoCloseable {
         for (int i = 0; i < count + MORE_TENANTS; i++) {
             int port = ports.get(count + i * Tenant.PORTS);
             Tenant tenant =
-                    new Tenant(i + 1, port, members, commands, folder, journal, random.split());
+                    new Tenant(i + 1, port, members, commands, folder, operatorLog, random.split());
             tenants.add(tenant);
             threads.add(Thread.ofVirtual().start(() -> run(tenant, onBug)));
         }
@@ -195,7 +195,7 @@ public final class KeyspaceRound implements AutoCloseable {
 
     private @Nullable String leak() throws IOException {
         List<String> ids = lasting.stream().map(each -> each.entry().id()).toList();
-        for (Map.Entry<TortureMember, MemberResources> before : footprints.entrySet()) {
+        for (Map.Entry<TortureMember, MemberResources> before : resourcesBefore.entrySet()) {
             String leak =
                     MemberResources.of(before.getKey())
                             .leakSince(before.getValue(), ids, members.size());
@@ -217,7 +217,7 @@ public final class KeyspaceRound implements AutoCloseable {
                 lines.filter(line -> check.isUnexpected(member.name(), line))
                         .limit(LOG_LINES_MAX)
                         .forEach(line ->
-                                journal.broken(
+                                operatorLog.broken(
                                         "a member logs no error without a reason",
                                         member + ": " + line));
             }
@@ -226,7 +226,7 @@ public final class KeyspaceRound implements AutoCloseable {
 
     private boolean holds(String promise, @Nullable String complaint) {
         if (complaint != null) {
-            journal.broken(promise, complaint);
+            operatorLog.broken(promise, complaint);
         }
         return complaint == null;
     }
@@ -237,18 +237,18 @@ public final class KeyspaceRound implements AutoCloseable {
             member.logThreads();
             try {
                 MemberReport report = new KeyspaceApi(member).report(MemberReport.Detail.PROOF);
-                journal.note(member + " is " + report.member() + " among " + report.members());
-                report.keyspaces().forEach(each -> journal.note(member + " lists " + each));
-                report.replicas().forEach(each -> journal.note(member + " runs " + each));
+                operatorLog.note(member + " is " + report.member() + " among " + report.members());
+                report.keyspaces().forEach(each -> operatorLog.note(member + " lists " + each));
+                report.replicas().forEach(each -> operatorLog.note(member + " runs " + each));
             } catch (IOException e) {
-                journal.note("no report: " + e.getMessage());
+                operatorLog.note("no report: " + e.getMessage());
             }
         }
     }
 
     /** The operator's changes, for people. */
     public String summary() {
-        return journal.summary();
+        return operatorLog.summary();
     }
 
     @Override

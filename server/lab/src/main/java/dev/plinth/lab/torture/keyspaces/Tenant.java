@@ -85,7 +85,7 @@ final class Tenant {
     private final List<TortureMember> members;
     private final SnapshotCommands commands;
     private final Path snapshotFile;
-    private final OperatorLog journal;
+    private final OperatorLog operatorLog;
     private final RandomGenerator random;
     private final TenantClient client;
     private final Expectations expected = new Expectations();
@@ -105,16 +105,16 @@ final class Tenant {
             List<TortureMember> members,
             SnapshotCommands commands,
             Path folder,
-            OperatorLog journal,
+            OperatorLog operatorLog,
             RandomGenerator random) {
         this.prefix = "tenant" + number + "-";
         this.firstPort = firstPort;
         this.members = members;
         this.commands = commands;
         this.snapshotFile = folder.resolve(prefix + "snapshot.db");
-        this.journal = journal;
+        this.operatorLog = operatorLog;
         this.random = random;
-        this.client = new TenantClient(number, journal);
+        this.client = new TenantClient(number, operatorLog);
     }
 
     private String name() {
@@ -131,7 +131,7 @@ final class Tenant {
                 take(step, api, live);
             }
         } catch (IOException | EtcdException e) {
-            journal.note("%s at %s: %s".formatted(name(), api.member(), e.getMessage()));
+            operatorLog.note("%s at %s: %s".formatted(name(), api.member(), e.getMessage()));
         }
         boolean idles = step == Step.IDLE && doubt == null && expected.live() != null;
         return Duration.ofMillis(random.nextInt(idles ? IDLE_MILLIS_MAX : PAUSE_MILLIS_MAX));
@@ -167,7 +167,7 @@ final class Tenant {
         }
         String contradiction = expected.contradiction(listed);
         if (contradiction != null) {
-            journal.broken(
+            operatorLog.broken(
                     CHANGES_HOLD,
                     "the list at %s is %s; %s".formatted(api.member(), listed, contradiction));
             abandon();
@@ -266,18 +266,18 @@ final class Tenant {
     private @Nullable Outcome change(String what, KeyspaceApi api, Doubt ifUnknown, Call call)
             throws InterruptedException {
         String subject = "%s: %s at %s".formatted(name(), what, api.member());
-        journal.note(subject + " begins");
+        operatorLog.note(subject + " begins");
         try {
             Outcome outcome = call.make();
-            journal.note(subject + " is done: " + outcome);
-            journal.count(what);
+            operatorLog.note(subject + " is done: " + outcome);
+            operatorLog.count(what);
             return outcome;
         } catch (IOException e) {
             String reason = String.valueOf(e.getMessage());
             boolean isRefused = isRefusal(reason);
             String verdict = isRefused ? "refused" : "in doubt";
-            journal.note("%s is %s: %s".formatted(subject, verdict, reason));
-            journal.count(verdict);
+            operatorLog.note("%s is %s: %s".formatted(subject, verdict, reason));
+            operatorLog.count(verdict);
             doubt = isRefused ? null : ifUnknown;
             return null;
         }
@@ -298,7 +298,7 @@ final class Tenant {
             throw new IOException("it is still being created: " + own);
         }
         if (own.size() > 1 || (own.isEmpty() && open.keepsServing())) {
-            journal.broken(CHANGES_HOLD, "%s has %s for %s".formatted(member, own, name()));
+            operatorLog.broken(CHANGES_HOLD, "%s has %s for %s".formatted(member, own, name()));
         } else if (!own.isEmpty()) {
             KeyspaceEntry entry = own.getFirst();
             Group live = expected.live();
@@ -321,7 +321,7 @@ final class Tenant {
     private void clear(KeyspaceApi api, List<KeyspaceEntry> listed) throws IOException {
         for (KeyspaceEntry entry : listed) {
             if (entry.name().startsWith(prefix)) {
-                journal.note("%s: deleting %s for good".formatted(entry.name(), entry.id()));
+                operatorLog.note("%s: deleting %s for good".formatted(entry.name(), entry.id()));
                 var _ = api.delete(entry.name(), entry.id(), Duration.ZERO);
             }
         }

@@ -28,19 +28,19 @@ final class TenantClient {
 
     private static final Duration REFUSAL_LIMIT = Duration.ofMillis(500);
 
-    private final OperatorLog journal;
+    private final OperatorLog operatorLog;
     private long lastValue;
 
     /**
      * @param tenant 1 for the first
      */
-    TenantClient(int tenant, OperatorLog journal) {
-        this.journal = journal;
+    TenantClient(int tenant, OperatorLog operatorLog) {
+        this.operatorLog = operatorLog;
         this.lastValue = tenant * TENANT_STEP;
     }
 
     void visit(TortureMember member, Group group, int writes) throws IOException {
-        try (PlinthClient client = member.visit(group.entry().address().port())) {
+        try (PlinthClient client = member.newClient(group.entry().address().port())) {
             read(client, member, group);
             for (int i = 0; i < writes; i++) {
                 long number = ++lastValue;
@@ -51,7 +51,7 @@ final class TenantClient {
                                 .header();
                 requireSame(header, member, group);
                 group.contents().acknowledged(number, header.revision());
-                journal.note(
+                operatorLog.note(
                         "%s: %s has acknowledged #%s at revision %s"
                                 .formatted(name(group), member, number, header.revision()));
             }
@@ -60,28 +60,28 @@ final class TenantClient {
 
     /** Saves a snapshot, and returns what it contains. */
     Contents save(TortureMember member, Group group, Path file) throws IOException {
-        try (PlinthClient client = member.visit(group.entry().address().port());
+        try (PlinthClient client = member.newClient(group.entry().address().port());
                 OutputStream out = Files.newOutputStream(file)) {
             read(client, member, group);
             var _ =
-                    client.with(CallOptions.DEFAULT.withDeadline(TortureMember.VISIT_LIMIT))
+                    client.with(CallOptions.DEFAULT.withDeadline(TortureMember.CALL_LIMIT))
                             .maintenance()
                             .snapshot(out);
-            journal.note("%s: saved a snapshot at %s".formatted(name(group), member));
+            operatorLog.note("%s: saved a snapshot at %s".formatted(name(group), member));
             return group.contents().copy();
         }
     }
 
     /** The other members may learn of a deletion later than the one that has acknowledged it. */
     void checkGone(TortureMember acknowledger, Group group) {
-        try (PlinthClient client = acknowledger.visit(group.entry().address().port())) {
+        try (PlinthClient client = acknowledger.newClient(group.entry().address().port())) {
             Header header =
                     client.with(CallOptions.DEFAULT.withDeadline(REFUSAL_LIMIT))
                             .kv()
                             .range(Range.key(Bytes.of("gone")))
                             .header();
             if (isOf(header, group)) {
-                journal.broken(
+                operatorLog.broken(
                         Tenant.CHANGES_HOLD,
                         "%s serves %s after it has deleted it"
                                 .formatted(acknowledger, name(group)));
@@ -100,7 +100,7 @@ final class TenantClient {
                                 result.header().revision(),
                                 result.items().stream().map(KeyVersion::of).toList());
         if (contradiction != null) {
-            journal.broken(
+            operatorLog.broken(
                     "a keyspace has its own writes, and no others",
                     "%s at %s: %s".formatted(name(group), member, contradiction));
         }

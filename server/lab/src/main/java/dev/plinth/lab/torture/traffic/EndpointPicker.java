@@ -15,35 +15,36 @@ public final class EndpointPicker {
     private static final long AVOID_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     /** A member, and a client that talks to it only. */
-    public record Stop(String member, PlinthClient client) {}
+    public record Endpoint(String member, PlinthClient client) {}
 
-    private final List<Stop> stops;
+    private final List<Endpoint> endpoints;
     private final Map<String, Long> avoidedUntil = new HashMap<>();
-    private Stop current;
+    private Endpoint current;
 
     /** Begins at the first stop. */
-    public EndpointPicker(List<Stop> stops) {
-        this.stops = stops;
-        this.current = stops.getFirst();
+    public EndpointPicker(List<Endpoint> endpoints) {
+        this.endpoints = endpoints;
+        this.current = endpoints.getFirst();
     }
 
-    Stop current() {
+    Endpoint current() {
         return current;
     }
 
     /** Chooses one of the other members. Stays if there is none. */
-    Stop otherThan(String member, long now, RandomGenerator random) {
-        List<Stop> others = stops.stream().filter(stop -> !stop.member.equals(member)).toList();
-        List<Stop> working =
+    Endpoint otherThan(String member, long now, RandomGenerator random) {
+        List<Endpoint> others =
+                endpoints.stream().filter(endpoint -> !endpoint.member.equals(member)).toList();
+        List<Endpoint> working =
                 others.stream()
-                        .filter(stop -> avoidedUntil.getOrDefault(stop.member, 0L) <= now)
+                        .filter(endpoint -> avoidedUntil.getOrDefault(endpoint.member, 0L) <= now)
                         .toList();
-        List<Stop> choices = working.isEmpty() ? others : working;
+        List<Endpoint> choices = working.isEmpty() ? others : working;
         return choices.isEmpty() ? current : choices.get(random.nextInt(choices.size()));
     }
 
-    void moveTo(Stop stop) {
-        current = stop;
+    void moveTo(Endpoint endpoint) {
+        current = endpoint;
     }
 
     void failed(long now) {

@@ -3,7 +3,7 @@ package dev.plinth.lab.torture.traffic;
 import dev.plinth.client.EtcdException;
 import dev.plinth.client.Lease;
 import dev.plinth.lab.torture.history.ChangeLog;
-import dev.plinth.lab.torture.traffic.EndpointPicker.Stop;
+import dev.plinth.lab.torture.traffic.EndpointPicker.Endpoint;
 import java.time.Duration;
 import java.util.Locale;
 
@@ -17,10 +17,10 @@ public final class HandoverTraffic implements Traffic {
     private static final long PAUSE_MILLIS = 20;
     private static final long EVENT_WAIT_MILLIS = 200;
 
-    private final TrafficContext stage;
+    private final TrafficContext context;
 
-    public HandoverTraffic(TrafficContext stage) {
-        this.stage = stage;
+    public HandoverTraffic(TrafficContext context) {
+        this.context = context;
     }
 
     @Override
@@ -39,7 +39,7 @@ public final class HandoverTraffic implements Traffic {
     }
 
     private boolean followEvent(RecordingClient caller) throws InterruptedException {
-        ChangeLog log = stage.log();
+        ChangeLog log = context.log();
         long revision = log.last() + 1;
         if (!log.awaitAny(revision, EVENT_WAIT_MILLIS)) {
             return true;
@@ -51,8 +51,8 @@ public final class HandoverTraffic implements Traffic {
 
     /** Grants and revokes a lease at one member, and asks another one after each step. */
     void followLease(RecordingClient caller, Use use) {
-        Stop granter = caller.stop();
-        Stop other = caller.otherThan(granter.member());
+        Endpoint granter = caller.endpoint();
+        Endpoint other = caller.otherThan(granter.member());
         long firstTerm = term(other);
         long sent = caller.now();
         Lease lease = granter.client().leases().grant(TTL);
@@ -103,17 +103,17 @@ public final class HandoverTraffic implements Traffic {
      * Whether one leader has handled all calls. As in etcd, a leader that does not know of its
      * successor yet responds from its own leases.
      */
-    private static boolean isOneTerm(long firstTerm, Stop granter, Stop other) {
+    private static boolean isOneTerm(long firstTerm, Endpoint granter, Endpoint other) {
         return term(granter) == firstTerm && term(other) == firstTerm;
     }
 
-    private static long term(Stop stop) {
-        return stop.client().maintenance().status().header().raftTerm();
+    private static long term(Endpoint endpoint) {
+        return endpoint.client().maintenance().status().header().raftTerm();
     }
 
-    private void report(Lease lease, String before, Use use, Stop at, String outcome) {
+    private void report(Lease lease, String before, Use use, Endpoint at, String outcome) {
         String call = use.name().toLowerCase(Locale.ROOT).replace('_', ' ');
-        stage.broken(
+        context.broken(
                 PROMISE,
                 "%s lease %016x; the following call (%s) at %s %s"
                         .formatted(before, lease.id(), call, at.member(), outcome));

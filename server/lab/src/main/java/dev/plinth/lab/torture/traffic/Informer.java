@@ -35,7 +35,7 @@ final class Informer implements AutoCloseable {
      */
     private static final int CATCH_UP_ENTRIES_MIN = 1_000;
 
-    private final TrafficContext stage;
+    private final TrafficContext context;
     private final StoreAccess member;
     private final String prefix;
     private final PlinthClient client;
@@ -44,8 +44,8 @@ final class Informer implements AutoCloseable {
     private final Thread thread;
     private volatile boolean isClosing;
 
-    Informer(TrafficContext stage, StoreAccess member, String prefix) {
-        this.stage = stage;
+    Informer(TrafficContext context, StoreAccess member, String prefix) {
+        this.context = context;
         this.member = member;
         this.prefix = prefix;
         // No pings: if a busy machine answered one late, the client would reopen a watch that no
@@ -55,7 +55,7 @@ final class Informer implements AutoCloseable {
                         .keepAlive(Duration.ZERO, CALL_LIMIT)
                         .defaultDeadline(CALL_LIMIT)
                         .build();
-        this.caller = stage.callers().apply(member, client);
+        this.caller = context.callers().apply(member, client);
         this.thread = Thread.ofVirtual().name("informer-" + member).start(this::run);
     }
 
@@ -75,7 +75,7 @@ final class Informer implements AutoCloseable {
 
     private void watch(long revision) {
         periods.begin(revision);
-        long opened = stage.clock().getAsLong();
+        long opened = context.clock().getAsLong();
         WatchSpec spec = WatchSpec.prefix(Bytes.of(prefix)).from(revision + 1);
         try (WatchCursor cursor = client.watches().open(spec)) {
             while (true) {
@@ -87,7 +87,7 @@ final class Informer implements AutoCloseable {
             compacted(opened, e.compactRevision());
         } catch (EtcdException e) {
             if (!isClosing && !member.member().refusesAsLearner(e)) {
-                stage.broken(
+                context.broken(
                         "a watch stays open",
                         "the watch of %s at %s ended: %s"
                                 .formatted(prefix, member, e.getMessage()));
@@ -110,11 +110,11 @@ final class Informer implements AutoCloseable {
      */
     private void compacted(long opened, long revision) {
         boolean isSteady =
-                stage.members().size() == 1
-                        || stage.limits().catchUpEntries() >= CATCH_UP_ENTRIES_MIN;
-        long now = stage.clock().getAsLong();
-        if (isSteady && !stage.disturbances().isAnyBetween(opened, now)) {
-            stage.broken(
+                context.members().size() == 1
+                        || context.limits().catchUpEntries() >= CATCH_UP_ENTRIES_MIN;
+        long now = context.clock().getAsLong();
+        if (isSteady && !context.disturbances().isAnyBetween(opened, now)) {
+            context.broken(
                     "a watch ends as compacted only if it missed changes",
                     String.format(
                             Locale.ROOT,
@@ -133,16 +133,16 @@ final class Informer implements AutoCloseable {
     void check() throws InterruptedException {
         String difference = periods.difference(this::changesSince, QUIET_NANOS);
         if (difference != null) {
-            stage.broken(
+            context.broken(
                     COMPLETE, "the watch of %s at %s %s".formatted(prefix, member, difference));
         }
     }
 
     private List<KeyVersion> changesSince(long revision) {
         List<KeyVersion> changes = new ArrayList<>();
-        long last = stage.log().last();
+        long last = context.log().last();
         for (long each = revision + 1; each <= last; each++) {
-            for (KeyVersion item : stage.log().at(each)) {
+            for (KeyVersion item : context.log().at(each)) {
                 if (item.key().startsWith(prefix)) {
                     changes.add(item);
                 }

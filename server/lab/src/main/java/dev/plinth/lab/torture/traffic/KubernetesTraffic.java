@@ -29,12 +29,12 @@ final class KubernetesTraffic implements Traffic {
 
     private final List<Informer> informers = new ArrayList<>();
 
-    KubernetesTraffic(TrafficContext stage) {
-        for (StoreAccess member : stage.members()) {
-            informers.add(new Informer(stage, member, ROOT));
-            informers.add(new Informer(stage, member, namespace(0)));
+    KubernetesTraffic(TrafficContext context) {
+        for (StoreAccess member : context.members()) {
+            informers.add(new Informer(context, member, ROOT));
+            informers.add(new Informer(context, member, namespace(0)));
             for (int i = 0; i < SETTINGS; i++) {
-                informers.add(new Informer(stage, member, setting(i)));
+                informers.add(new Informer(context, member, setting(i)));
             }
         }
     }

@@ -23,7 +23,7 @@ public final class LeaseTraffic implements Traffic {
     private static final Duration END_LIMIT = Duration.ofSeconds(60);
 
     /** What the clients do with their leases. */
-    public enum Habit {
+    public enum Usage {
         /** Many short lives. */
         CHURN(6, 900, 950),
         /**
@@ -39,22 +39,22 @@ public final class LeaseTraffic implements Traffic {
         private final int renewals;
         private final int revocations;
 
-        Habit(int held, int renewals, int revocations) {
+        Usage(int held, int renewals, int revocations) {
             this.held = held;
             this.renewals = renewals;
             this.revocations = revocations;
         }
     }
 
-    private final Habit habit;
-    private final TrafficContext stage;
+    private final Usage usage;
+    private final TrafficContext context;
     private final Map<Integer, List<Lease>> live = new ConcurrentHashMap<>();
     private final Map<Long, String> granters = new ConcurrentHashMap<>();
     private final LeaseLedger ledger = new LeaseLedger();
 
-    public LeaseTraffic(TrafficContext stage, Habit habit) {
-        this.habit = habit;
-        this.stage = stage;
+    public LeaseTraffic(TrafficContext context, Usage usage) {
+        this.usage = usage;
+        this.context = context;
     }
 
     @Override
@@ -62,13 +62,13 @@ public final class LeaseTraffic implements Traffic {
         List<Lease> own = live.computeIfAbsent(caller.number(), _ -> new ArrayList<>());
         RandomGenerator random = caller.random();
         Thread.sleep(random.nextLong(STEP_MILLIS));
-        if (own.size() < habit.held) {
+        if (own.size() < usage.held) {
             return grant(caller, own);
         }
         Lease lease = own.get(random.nextInt(own.size()));
         int choice = random.nextInt(1_000);
         try {
-            if (choice < habit.renewals) {
+            if (choice < usage.renewals) {
                 long sent = caller.now();
                 Duration ttl = caller.client().leases().renewOnce(lease.id());
                 ledger.acknowledged(lease.id(), caller.member(), sent, ttl);
@@ -76,7 +76,7 @@ public final class LeaseTraffic implements Traffic {
                 return true;
             }
             own.remove(lease);
-            if (choice < habit.revocations) {
+            if (choice < usage.revocations) {
                 ledger.revoking(lease.id(), caller.now());
                 lease.revoke();
             }
@@ -129,7 +129,7 @@ public final class LeaseTraffic implements Traffic {
             }
             Thread.sleep(10 * STEP_MILLIS);
         }
-        stage.broken(
+        context.broken(
                 "leases expire",
                 String.format(
                         Locale.ROOT,
@@ -139,6 +139,6 @@ public final class LeaseTraffic implements Traffic {
 
     @Override
     public void check() {
-        ledger.check(stage.log(), stage.violations());
+        ledger.check(context.log(), context.violations());
     }
 }

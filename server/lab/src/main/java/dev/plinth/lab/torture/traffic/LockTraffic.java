@@ -29,15 +29,15 @@ final class LockTraffic implements Traffic {
     /** A client notices the end of its session by a timer, which may be late. */
     private static final long NOTICE_MILLIS = 1_500;
 
-    private final TrafficContext stage;
+    private final TrafficContext context;
     private final Map<Integer, Session> sessions = new ConcurrentHashMap<>();
     private final Map<String, Holder> holders = new ConcurrentHashMap<>();
 
     /** Who holds a lock, until it starts to release it. */
     private record Holder(RecordingClient caller, Mutex.Held held, long since) {}
 
-    LockTraffic(TrafficContext stage) {
-        this.stage = stage;
+    LockTraffic(TrafficContext context) {
+        this.context = context;
     }
 
     @Override
@@ -77,7 +77,7 @@ final class LockTraffic implements Traffic {
         if (other != null && other.held.isHeld()) {
             Thread.sleep(NOTICE_MILLIS);
             if (other.held.isHeld() && held.isHeld()) {
-                stage.broken(
+                context.broken(
                         "a lock has one holder",
                         String.format(
                                 Locale.ROOT,

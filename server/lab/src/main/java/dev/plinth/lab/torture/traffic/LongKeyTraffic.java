@@ -35,7 +35,7 @@ final class LongKeyTraffic implements Traffic {
     private static final int DELETIONS = 10;
 
     private final ManyKeys small = new ManyKeys();
-    private final WriteBudget allowance = new WriteBudget();
+    private final WriteBudget budget = new WriteBudget();
 
     @Override
     public boolean step(RecordingClient caller) {
@@ -53,7 +53,7 @@ final class LongKeyTraffic implements Traffic {
             return caller.get(key).isPresent();
         }
         // All lengths cost the same, or the short keys would leave nothing for the longest.
-        if (choice < DELETIONS && allowance.take(PADDINGS[PADDINGS.length - 1] / 2, caller.now())) {
+        if (choice < DELETIONS && budget.take(PADDINGS[PADDINGS.length - 1] / 2, caller.now())) {
             return choice < WRITES ? caller.put(key, RecordingClient.NO_LEASE) : caller.delete(key);
         }
         return caller.put(ManyKeys.key(random.nextInt(ManyKeys.COUNT)), RecordingClient.NO_LEASE);

@@ -67,23 +67,23 @@ public final class RecordingClient {
 
     /** Name of the member that this client calls next. */
     String member() {
-        return stop().member();
+        return endpoint().member();
     }
 
     PlinthClient client() {
-        return stop().client();
+        return endpoint().client();
     }
 
-    EndpointPicker.Stop stop() {
+    EndpointPicker.Endpoint endpoint() {
         return picker.current();
     }
 
-    EndpointPicker.Stop otherThan(String member) {
+    EndpointPicker.Endpoint otherThan(String member) {
         return picker.otherThan(member, now(), random);
     }
 
-    void moveTo(EndpointPicker.Stop stop) {
-        picker.moveTo(stop);
+    void moveTo(EndpointPicker.Endpoint endpoint) {
+        picker.moveTo(endpoint);
     }
 
     /** Turns to another member. Recorded calls do that by themselves. */

@@ -25,7 +25,7 @@ final class SlowApplyTraffic implements Traffic {
     private static final int WRITES = 85;
 
     private final ManyKeys compared = new ManyKeys();
-    private final WriteBudget allowance = new WriteBudget();
+    private final WriteBudget budget = new WriteBudget();
     private volatile boolean onlyReads;
 
     @Override
@@ -37,7 +37,7 @@ final class SlowApplyTraffic implements Traffic {
         if (onlyReads || caller.random().nextInt(100) >= WRITES) {
             return caller.get(key).isPresent();
         }
-        Bytes ballast = allowance.take(BALLAST.size(), caller.now()) ? BALLAST : Bytes.EMPTY;
+        Bytes ballast = budget.take(BALLAST.size(), caller.now()) ? BALLAST : Bytes.EMPTY;
         return caller.putIf(key, ALWAYS_TRUE, Put.of(Bytes.of(key), ballast));
     }
 

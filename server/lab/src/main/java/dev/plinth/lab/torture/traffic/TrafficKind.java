@@ -23,12 +23,12 @@ public enum TrafficKind {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    public Traffic traffic(TrafficContext stage) {
+    public Traffic traffic(TrafficContext context) {
         return switch (this) {
             case COUNTERS -> new CounterTraffic();
-            case KUBERNETES -> new KubernetesTraffic(stage);
-            case LEASES -> new LeaseTraffic(stage, LeaseTraffic.Habit.CHURN);
-            case LOCKS -> new LockTraffic(stage);
+            case KUBERNETES -> new KubernetesTraffic(context);
+            case LEASES -> new LeaseTraffic(context, LeaseTraffic.Usage.CHURN);
+            case LOCKS -> new LockTraffic(context);
             case LISTS -> new ListTraffic();
             case SLOW_APPLY -> new SlowApplyTraffic();
             case LONG_KEYS -> new LongKeyTraffic();

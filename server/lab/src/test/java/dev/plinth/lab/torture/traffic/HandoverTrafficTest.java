@@ -23,7 +23,7 @@ import dev.plinth.lab.torture.cluster.MemberLimits;
 import dev.plinth.lab.torture.faults.FaultLog;
 import dev.plinth.lab.torture.history.ChangeLog;
 import dev.plinth.lab.torture.history.Violations;
-import dev.plinth.lab.torture.traffic.EndpointPicker.Stop;
+import dev.plinth.lab.torture.traffic.EndpointPicker.Endpoint;
 import dev.plinth.lab.torture.traffic.HandoverTraffic.Use;
 import io.grpc.Server;
 import io.grpc.Status;
@@ -82,10 +82,11 @@ final class HandoverTrafficTest {
         RecordingClient caller =
                 new RecordingClient(
                         1,
-                        new EndpointPicker(List.of(new Stop("m1", client), new Stop("m2", client))),
+                        new EndpointPicker(
+                                List.of(new Endpoint("m1", client), new Endpoint("m2", client))),
                         new SplittableRandom(1),
                         () -> nowNanos);
-        TrafficContext stage =
+        TrafficContext context =
                 new TrafficContext(
                         List.of(),
                         MemberLimits.draw(new SplittableRandom(1)),
@@ -94,7 +95,7 @@ final class HandoverTrafficTest {
                         new FaultLog(),
                         () -> nowNanos,
                         (_, _) -> caller);
-        new HandoverTraffic(stage).followLease(caller, use);
+        new HandoverTraffic(context).followLease(caller, use);
         return violations.first().stream().map(Object::toString).toList();
     }
 
